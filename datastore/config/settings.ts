@@ -111,7 +111,7 @@ export function settingsFrom(given: ReadonlyMap<string, string>, context: Settin
   if ((values.fleetLogs || values.fleetSendEncrypted) && values.fleetKubeconfig === '')
     throw new ConfigError('--fleet-logs and --fleet-send-encrypted need --fleet-kubeconfig');
   if ((values.withoutQuorum !== '' || values.groupVoters > 0) && values.group === '')
-    throw new ConfigError('--without-quorum and --group-voters need --group');
+    warn('--without-quorum and --group-voters have no effect without --group: this replica writes alone');
   if (values.orderedWrites && values.linearizableReads === 'local')
     throw new ConfigError('--ordered-writes has no effect with --linearizable-reads=local');
   const dataDir = values.dataDir || `${name}.edgestore`;

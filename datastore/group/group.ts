@@ -3,7 +3,13 @@
  * on messages and time. docs/group-protocol.md and docs/quorum-protocol.md have the rules.
  */
 import { assert, rethrowBug } from '../base/assert.ts';
-import { errBadLeaderTransferee, errNotLeader, errStopped, errTimeout, errUnavailable } from '../base/errors.ts';
+import {
+  errBadLeaderTransferee,
+  errNotLeader,
+  errStopped,
+  errTimeout,
+  errUnavailable,
+} from '../base/errors.ts';
 import { groupLimits } from '../base/group-limits.ts';
 import type { Service } from '../base/service.ts';
 import type { GroupLinks } from '../replication/gossip/group-links.ts';
@@ -265,7 +271,9 @@ export class Group implements Service {
     const { entries } = store;
     if (!entries.isUsed || roster.fellows.length === 0) return null;
     const isDemoted = !this.quorum.isVoter && entries.isSteady;
-    return isDemoted ? null : 'this replica still votes in its group, whose other voters must be a quorum first';
+    return isDemoted
+      ? null
+      : 'this replica still votes in its group, whose other voters must be a quorum first';
   }
 
   /** Why this replica does not elect itself after its start; null if nothing keeps it from that. */
@@ -353,12 +361,19 @@ export class Group implements Service {
     const isStuck = store.entries.isUsed || wishes.isFounding || this.#kind.isUndecided;
     if (this.#state !== 'running' || this.#kind.isWriting || !store.disk.isWritable)
       throw errUnavailable('this replica is starting or stopping, or its disk is full');
-    const refusal = isStuck ? this.quorum.overrideRefusal : 'this is a merging group, which goes on by itself';
+    const refusal = isStuck
+      ? this.quorum.overrideRefusal
+      : 'this is a merging group, which goes on by itself';
     if (refusal !== null) throw errUnavailable(refusal);
     log.warn('overriding the quorum; this replica goes on as the only voter');
     await this.#kind.override();
-    await until(clock, () => this.#isServing || this.#state === 'stopped', groupLimits.call_ms + 2 * timeoutMs);
-    if (!this.#isServing) throw errUnavailable('this replica has overridden the quorum, but does not serve yet');
+    await until(
+      clock,
+      () => this.#isServing || this.#state === 'stopped',
+      groupLimits.call_ms + 2 * timeoutMs,
+    );
+    if (!this.#isServing)
+      throw errUnavailable('this replica has overridden the quorum, but does not serve yet');
   }
 
   /** @param successor this replica's own slot if it only needs a new term, or a new generation */
@@ -525,7 +540,8 @@ export class Group implements Service {
   #elect(): boolean {
     const { store } = this.#parts;
     const election = this.#election;
-    const { term, isNeeded } = election instanceof Election ? this.#stepMerging(election) : this.#stepQuorum(election);
+    const { term, isNeeded } =
+      election instanceof Election ? this.#stepMerging(election) : this.#stepQuorum(election);
     if (term === null) return isNeeded;
     const isPrimary = election.primary === store.members.self.slot;
     store.history.save(isPrimary ? { term, historyTerm: term } : { term });
@@ -679,12 +695,27 @@ export class Group implements Service {
     if (this.#kind.isWriting) return;
     const { roster, mesh } = this.#parts;
     const standing = this.#standing;
-    const { role, term, vote, isReluctant, generation, mayStand, isFull, isDraining, proposal, promised } = standing;
-    const told = [role, term, vote, isReluctant, generation, mayStand, isFull, isDraining, proposal?.id, promised].join();
+    const { role, term, vote, isReluctant, generation, mayStand, isFull, isDraining, proposal, promised } =
+      standing;
+    const told = [
+      role,
+      term,
+      vote,
+      isReluctant,
+      generation,
+      mayStand,
+      isFull,
+      isDraining,
+      proposal?.id,
+      promised,
+    ].join();
     if (told === this.#told && !anyway) return;
     this.#told = told;
     const needsFull = standing.isQuorum || this.#kind.isUndecided;
     for (const slot of roster.slots)
-      mesh.send(slot, { type: (roster.get(slot)!.knowsQuorums ?? needsFull) ? 'fullStanding' : 'standing', ...standing });
+      mesh.send(slot, {
+        type: (roster.get(slot)!.knowsQuorums ?? needsFull) ? 'fullStanding' : 'standing',
+        ...standing,
+      });
   }
 }

@@ -58,7 +58,9 @@ export class KindChange {
     const other = store.entries.isUsed ? 'continue' : 'stop';
     if (wishes.withoutQuorum !== other || clock.monotonicMs() < this.#retryMs) return false;
     const isReady = (standing: Standing | null): boolean =>
-      standing?.role === 'follower' && standing.withoutQuorum === other && standing.generation === this.generation;
+      standing?.role === 'follower' &&
+      standing.withoutQuorum === other &&
+      standing.generation === this.generation;
     return roster.unmet.length === 0 && roster.fellows.every((one) => one.isInReach && isReady(one.standing));
   }
 
@@ -116,13 +118,20 @@ export class KindChange {
     const known = roster.fellows.map(({ standing }) => standing?.generation ?? 0);
     // A group whose directories were all quarantined must not take the number that those have.
     const byClock = Math.floor(clock.wallMs() / 1_000) * limits.slots;
-    return termAbove([this.generation, this.#promise?.number ?? 0, byClock, ...known], store.members.self.slot);
+    return termAbove(
+      [this.generation, this.#promise?.number ?? 0, byClock, ...known],
+      store.members.self.slot,
+    );
   }
 
   #laterGeneration(heard: readonly Heard[]): Generation | null {
     const promise = this.#promise;
     const later = heard.filter(({ generation }) => generation > this.generation);
-    if (later.some(({ generation, isQuorum }) => generation === promise?.number && isQuorum === promise.isQuorum))
+    if (
+      later.some(
+        ({ generation, isQuorum }) => generation === promise?.number && isQuorum === promise.isQuorum,
+      )
+    )
       return promise;
     const [newest] = later
       .filter(({ isQuorum, role }) => !isQuorum || role === 'primary')
@@ -153,7 +162,11 @@ export class KindChange {
       return;
     }
     const proposer = heard.find(({ slot }) => slot === slotOfTerm(promise.number));
-    if (proposer !== undefined && proposer.proposal?.id !== promise.id && proposer.generation < promise.number)
+    if (
+      proposer !== undefined &&
+      proposer.proposal?.id !== promise.id &&
+      proposer.generation < promise.number
+    )
       this.#save(() => history.save({ promise: null }));
   }
 

@@ -34,7 +34,9 @@ export function quorumProblem(parts: GroupParts, view: QuorumView): string | nul
   const silent = [...roster.unmet, ...roster.fellows].filter(({ isInReach }) => !isInReach);
   if (promise !== null) {
     const proposer = silent.find(({ slot }) => slot === slotOfTerm(promise.number));
-    return proposer ? `${proposer.name} failed while it changed the kind of the group. Start it, ${remedy}` : null;
+    return proposer
+      ? `${proposer.name} failed while it changed the kind of the group. Start it, ${remedy}`
+      : null;
   }
   const names = silent.map((member) => member.name).join(', ');
   if (wishes.isFounding && names !== '')

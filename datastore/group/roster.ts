@@ -58,7 +58,10 @@ export class Roster {
 
   /** Whether this replica knows all members of its group, and hears them. */
   get haveAllMet(): boolean {
-    return this.unmet.length === 0 && this.fellows.every(({ isInReach, standing }) => isInReach && standing !== null);
+    return (
+      this.unmet.length === 0 &&
+      this.fellows.every(({ isInReach, standing }) => isInReach && standing !== null)
+    );
   }
 
   /** Whether the store has a member that is not in the group. */
@@ -118,7 +121,9 @@ export class Roster {
       const known = before.get(slot);
       const heardMs = this.#clock.monotonicMs();
       const fellow =
-        known?.id === id ? known : { id, slot, name, isInGroup, isInReach: true, knowsQuorums: null, heardMs, standing: null };
+        known?.id === id
+          ? known
+          : { id, slot, name, isInGroup, isInReach: true, knowsQuorums: null, heardMs, standing: null };
       fellow.name = name;
       this.#others.set(slot, fellow);
     }

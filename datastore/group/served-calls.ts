@@ -78,7 +78,13 @@ export class ServedCalls {
       if (!(error instanceof EtcdError))
         log.error('call failed unexpectedly', { method: call.method, error });
       const { code, message } = statusOf(error);
-      mesh.send(from, { type: 'answer', id, round: primary.position(from, since), code, body: Buffer.from(message) });
+      mesh.send(from, {
+        type: 'answer',
+        id,
+        round: primary.position(from, since),
+        code,
+        body: Buffer.from(message),
+      });
     }
   }
 

@@ -33,7 +33,9 @@ export class Wishes {
     const { withoutQuorum, writeAcks } = this.#settings;
     if (withoutQuorum !== '') return withoutQuorum;
     const isNew = this.#history.state?.hasBegunWithAcks === true;
-    return writeAcks > 1 && (isNew || isMajority(writeAcks, this.#roster.fellows.length + 1)) ? 'stop' : 'as it is';
+    return writeAcks > 1 && (isNew || isMajority(writeAcks, this.#roster.fellows.length + 1))
+      ? 'stop'
+      : 'as it is';
   }
 
   /** Whether the member serves nothing before its group has a quorum, because it has never been in a group. */

@@ -110,7 +110,8 @@ export class ReplicaParts {
     const requestCommit = (): void => void this.groupCommit.request();
     // Peers ignore the reports of such a disk, and the replica collects nothing. So every deletion that affects a
     // write which the disk lacks is still there when that write arrives.
-    const reportsIgnored = (): boolean => mode.isUnverified || mode.awaitsSalvage || settlement.point === null;
+    const reportsIgnored = (): boolean =>
+      mode.isUnverified || mode.awaitsSalvage || settlement.point === null;
     const isBatchPrepared = (): boolean => this.batches.preparing !== null;
     const isWhole = (): boolean => this.writeQueue.partlyApplied === null && !isBatchPrepared();
     const mayCollect = (): boolean => !reportsIgnored() && isWhole();
@@ -170,7 +171,16 @@ export class ReplicaParts {
     this.writer = new TransactionWriter({ ...parts, ...writing, reportsIgnored, isBatchPrepared });
     const starting = { state, queue, collector, writeQueue, revisionAdvancer, submit, flushed };
     this.logStarter = new LogStarter(starting);
-    this.sync = new PeerSync({ ...parts, settlement, writeQueue, clock, reportsIgnored, submit, flushed, failed });
+    this.sync = new PeerSync({
+      ...parts,
+      settlement,
+      writeQueue,
+      clock,
+      reportsIgnored,
+      submit,
+      flushed,
+      failed,
+    });
     mode.onChange((event) => {
       if (event === 'verified' || event === 'salvageFound' || event === 'salvaged') this.sync.reportChanged();
     });

@@ -123,7 +123,10 @@ export class Entries {
   /** The change takes effect at once, and is a part of the next entry. */
   amend(change: Partial<Lineage>): void {
     assert(this.#leading?.isEnding === false, 'only the primary changes the voters');
-    this.write({ kind: 'lineage', lineage: { ...this.#lineage, ...change, changedAt: this.#last.index + 1 } });
+    this.write({
+      kind: 'lineage',
+      lineage: { ...this.#lineage, ...change, changedAt: this.#last.index + 1 },
+    });
   }
 
   /** What is applied becomes the last entry of the term. The caller must cause a group commit. */
@@ -221,7 +224,8 @@ export class Entries {
 
   #frameOf(updates: readonly LogUpdate[] | null, before: Vector, point: DurablePoint): Uint8Array | null {
     if (updates === null || updates.length === 0) return null;
-    if (updates.reduce((sum, { update }) => sum + update.length, 0) > groupLimits.entry_frame_bytes) return null;
+    if (updates.reduce((sum, { update }) => sum + update.length, 0) > groupLimits.entry_frame_bytes)
+      return null;
     return encodeFrame({
       kind: FrameKind.antiEntropy,
       sender: this.#replica.log,

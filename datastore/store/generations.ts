@@ -39,7 +39,9 @@ export function overrideQuorum(store: Store, generation: Generation): Promise<vo
   const { replica, history } = store;
   if (!replica.revisions.striding) {
     history.stride();
-    const floor = replica.revisions.of(Math.max(replica.highestCounter, replica.counterLimit.incarnationStart));
+    const floor = replica.revisions.of(
+      Math.max(replica.highestCounter, replica.counterLimit.incarnationStart),
+    );
     history.update({ ancestry: { ...history.state!.ancestry, floor } });
   }
   return enterGeneration(store, generation);

@@ -157,7 +157,9 @@ export class HistoryCopy {
       const { piece, round, term } = fed;
       if (!this.#rules.isReady(fed) || !this.#findValues(piece)) break;
       const isChange =
-        piece.versions.length > 0 || piece.revision > history.end || piece.compacted > keyspace.compactedRevision;
+        piece.versions.length > 0 ||
+        piece.revision > history.end ||
+        piece.compacted > keyspace.compactedRevision;
       if (isChange) this.#rules.beforeChange();
       if (piece.compacted > keyspace.visibleRevision && history.state!.rewoundTo === null) {
         // A compaction takes effect at once. Readers and watchers must have got to its revision before.

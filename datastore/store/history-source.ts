@@ -50,7 +50,11 @@ export class HistorySource {
     const shared = lastShared(history.spans, spans);
     const isCopy = shared === 0 || shared < Math.max(compacted, keyspace.compactedRevision);
     // A compaction has no revision, so an election does not show who has missed one.
-    if (!isCopy && compacted > Math.max(0, keyspace.compactedRevision) && compacted <= keyspace.visibleRevision)
+    if (
+      !isCopy &&
+      compacted > Math.max(0, keyspace.compactedRevision) &&
+      compacted <= keyspace.visibleRevision
+    )
       replica.compact(compacted).catch(rethrowBug);
     return { shared, isCopy, ancestry: history.state!.ancestry };
   }

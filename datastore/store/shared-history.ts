@@ -107,7 +107,10 @@ export class SharedHistory {
     const fresh = { name, term: 0, historyTerm: 0, met: [], isFollowing: true };
     const { disk = first.disk, name: before } = this.#state ?? {};
     if (before !== undefined)
-      return this.update({ disk, ...(before === name ? { isFollowing: true } : { ...fresh, generation: 0 }) });
+      return this.update({
+        disk,
+        ...(before === name ? { isFollowing: true } : { ...fresh, generation: 0 }),
+      });
     const { slot, floor, current, striding } = this.#replica.revisions.state;
     const lastSingle = striding ? this.#replica.revisions.state.lastSingle : OPEN;
     const spans = [{ id: spanId, slot, first: floor, last: current }];

@@ -36,7 +36,16 @@ import { SharedHistory } from './shared-history.ts';
 import { Tails } from './tails.ts';
 
 /** `oldKeyspace` and `outcome` are only in the snapshots of earlier releases. */
-const Part = { logs: 0, oldKeyspace: 1, notes: 2, outcome: 3, storage: 4, keyspace: 5, group: 6, entries: 7 } as const;
+const Part = {
+  logs: 0,
+  oldKeyspace: 1,
+  notes: 2,
+  outcome: 3,
+  storage: 4,
+  keyspace: 5,
+  group: 6,
+  entries: 7,
+} as const;
 
 /**
  * Added to the versions of local keys, together with the incarnation, so that the versions of

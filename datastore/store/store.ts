@@ -203,7 +203,8 @@ export class Store implements Service {
       keyspace.system,
       commitSystem,
       (slot) => history.isInGroup(slot),
-      (slot) => !machine.entries.isUsed || machine.entries.lineage.voters.some((voter) => voter.slot === slot),
+      (slot) =>
+        !machine.entries.isUsed || machine.entries.lineage.voters.some((voter) => voter.slot === slot),
     );
     this.maintenance = new Maintenance({
       clock: host.clock,
@@ -430,7 +431,8 @@ export class Store implements Service {
       await this.#mergeRecords.keepShownValues();
     await this.#startServices();
     // The next version might merge these siblings differently. A checkpoint has them as they are now.
-    if (this.#machine.outcomes.wereMissing || (this.#machine.hasEntryNotes && !this.entries.isUsed)) this.#journal.checkpoint().catch(rethrowBug);
+    if (this.#machine.outcomes.wereMissing || (this.#machine.hasEntryNotes && !this.entries.isUsed))
+      this.#journal.checkpoint().catch(rethrowBug);
   }
 
   /** Continues in the log of a new incarnation, because the disk may be an old copy (protocol rule 13). */

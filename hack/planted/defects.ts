@@ -464,6 +464,31 @@ export const simulatedDefects: readonly Defect[] = [
     edit: ['[...history.spans, span]', '(hadPrimary ? ancestry.spans : [span])'],
   },
   {
+    name: 'simulated quorum: a member shows what it has written before a quorum holds it',
+    file: 'datastore/replication/commit/settlement.ts',
+    edit: ['Math.min(this.#durableRevision, this.#revision)', 'this.#durableRevision'],
+  },
+  {
+    name: 'simulated quorum: a member votes for a candidate with older entries',
+    file: 'datastore/store/lineage.ts',
+    edit: ['a.term - b.term || a.index - b.index', '0 * (a.index - b.index)'],
+  },
+  {
+    name: 'simulated quorum: a follower of five voters takes its own copy for a quorum',
+    file: 'datastore/group/quorum/follower.ts',
+    edit: ['if (isCommitted)', 'if (voters.length > 0)'],
+  },
+  {
+    name: 'simulated quorum: a replay forgets a tail that was discarded before',
+    file: 'datastore/store/tails.ts',
+    edit: ['this.#cut(note.after, at)', 'this.#cut(note.after, 0)'],
+  },
+  {
+    name: 'simulated quorum: a primary reads without a round',
+    file: 'datastore/group/router.ts',
+    edit: ['(primary.confirmsFirst) await primary.confirmation()', '(primary.confirmsFirst) break'],
+  },
+  {
     name: 'simulated: a reconnection lets the eviction of a running pod pass',
     file: 'datastore/heal/healer.ts',
     edit: ['new HomePods(absences, objects),', ''],

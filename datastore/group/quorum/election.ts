@@ -119,7 +119,9 @@ export class QuorumElection implements Elector {
     if (!couldWin || !own.mayStand) {
       this.isCandidate = false;
       this.#eligibleMs = null;
-      return couldWin && !free.some(({ mayStand, entry }) => mayStand && compareEntries(entry, own.entry) >= 0);
+      return (
+        couldWin && !free.some(({ mayStand, entry }) => mayStand && compareEntries(entry, own.entry) >= 0)
+      );
     }
     this.#eligibleMs ??= nowMs;
     const isOutbid = others.some(({ term }) => term > this.term);
@@ -143,10 +145,13 @@ export class QuorumElection implements Elector {
    */
   #rivalsAhead(own: Member, free: readonly Member[]): number {
     const successor = [own, ...free].find((member) => member.successor !== null)?.successor;
-    const willingness = ({ isReluctant, slot }: Member): number => (isReluctant ? 0 : slot === successor ? 2 : 1);
+    const willingness = ({ isReluctant, slot }: Member): number =>
+      isReluctant ? 0 : slot === successor ? 2 : 1;
     const hasOwnVote = ({ role, term }: Member): boolean => role === 'candidate' && term === this.term;
     const isAhead = (other: Member): boolean =>
-      (compareEntries(other.entry, own.entry) || willingness(other) - willingness(own) || own.slot - other.slot) > 0;
+      (compareEntries(other.entry, own.entry) ||
+        willingness(other) - willingness(own) ||
+        own.slot - other.slot) > 0;
     return free.filter((other) => other.mayStand && (hasOwnVote(other) || isAhead(other))).length;
   }
 }

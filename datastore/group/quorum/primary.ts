@@ -1,7 +1,13 @@
 /** The primary of a quorum group: it sends its entries, counts who holds them, and changes the voters. */
 import { stopIfInvariantBroken } from '../../base/assert.ts';
 import { MalformedError } from '../../base/bytes.ts';
-import { lastCommonIndex, type Entry, type HistorySource, type Lineage, type Voter } from '../../store/group-port.ts';
+import {
+  lastCommonIndex,
+  type Entry,
+  type HistorySource,
+  type Lineage,
+  type Voter,
+} from '../../store/group-port.ts';
 import type { Feed } from '../feed.ts';
 import type { Body, SessionMessage } from '../messages.ts';
 import type { GroupParts } from '../parts.ts';
@@ -160,7 +166,15 @@ export class QuorumPrimary extends Primary {
     const hasTail = Math.max(settledIndex, lastCommonIndex([entry], ends)) < entry.index;
     if (hasTail || (openTerm ?? term) !== term) return mesh.send(from, { type: 'diverged', session, ends });
     this.dismiss(from);
-    const nothing = { first: 0, last: 0, framedRound: 0, toldRound: 0, toldShort: false, lineage: null, fetch: null };
+    const nothing = {
+      first: 0,
+      last: 0,
+      framedRound: 0,
+      toldRound: 0,
+      toldShort: false,
+      lineage: null,
+      fetch: null,
+    };
     this.#sessions.set(from, { slot: from, disk, ...nothing });
     // A member that has entries has no acknowledged write that the primary lacks.
     this.joins.set(from, entry.index === 0 && openTerm === null ? join : { ...join, vector: new Map() });
@@ -207,7 +221,12 @@ export class QuorumPrimary extends Primary {
     const isShort = store.entries.isShortOfSpace;
     if ((session.toldRound === this.confirmed.reached || knows) && session.toldShort === isShort) return;
     Object.assign(session, { toldRound: this.confirmed.reached, toldShort: isShort });
-    mesh.send(session.slot, { type: 'committed', session: feed.session, committed: this.#committed, isShort });
+    mesh.send(session.slot, {
+      type: 'committed',
+      session: feed.session,
+      committed: this.#committed,
+      isShort,
+    });
   }
 
   #confirm(feed: Feed, session: Session, { pieces, first, last }: Body<'confirmEntries'>): void {
@@ -243,7 +262,13 @@ export class QuorumPrimary extends Primary {
       (piece) => {
         if (piece === null || this.#sessions.get(to) !== session) return;
         if (response.hasEnded) session.fetch = null;
-        mesh.send(to, { type: 'records', session: id, log, piece, round: response.hasEnded ? this.round : 0 });
+        mesh.send(to, {
+          type: 'records',
+          session: id,
+          log,
+          piece,
+          round: response.hasEnded ? this.round : 0,
+        });
       },
       (error: unknown) => {
         // The store reports damage. The follower tries again until the record is repaired or collected.
@@ -258,16 +283,15 @@ export class QuorumPrimary extends Primary {
     const { voters, votersMax } = store.entries.lineage;
     const { fellows } = roster;
     const isAgreed = fellows.every(({ standing }) => standing?.votersMax === wishes.votersMax);
-    if (isAgreed && votersMax !== wishes.votersMax) return store.entries.amend({ votersMax: wishes.votersMax });
+    if (isAgreed && votersMax !== wishes.votersMax)
+      return store.entries.amend({ votersMax: wishes.votersMax });
     const sinceMs = clock.monotonicMs() - timeoutMs / 2;
-    const seats = fellows.map(
-      ({ slot, standing }): Seat => ({
-        slot,
-        disk: standing?.disk ?? null,
-        isDraining: standing?.isDraining === true,
-        isCaughtUp: (this.feeds.get(slot)?.provenMs ?? -Infinity) >= sinceMs,
-      }),
-    );
+    const seats = fellows.map(({ slot, standing }): Seat => ({
+      slot,
+      disk: standing?.disk ?? null,
+      isDraining: standing?.isDraining === true,
+      isCaughtUp: (this.feeds.get(slot)?.provenMs ?? -Infinity) >= sinceMs,
+    }));
     const own = { ...this.#self, isDraining: wishes.isDraining, isCaughtUp: true };
     const next = nextVoters({ voters, votersMax, seats: [own, ...seats], primary: own.slot });
     if (next === null) return;

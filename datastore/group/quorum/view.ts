@@ -39,7 +39,8 @@ export class QuorumView {
   get electorate(): readonly Voter[] {
     const { store, roster } = this.#parts;
     const { voters } = store.entries.lineage;
-    const other = voters.length === 2 && this.isVoter ? voters.find(({ slot }) => slot !== this.self.slot) : null;
+    const other =
+      voters.length === 2 && this.isVoter ? voters.find(({ slot }) => slot !== this.self.slot) : null;
     if (other == null || roster.fellows.some(({ slot }) => slot !== other.slot)) return voters;
     const disk = roster.get(other.slot)?.standing?.disk ?? other.disk;
     return store.members.isListed(other.slot) && disk === other.disk ? voters : [this.self];
@@ -53,9 +54,13 @@ export class QuorumView {
   discardAfter(after: number, term: number): { readonly discard: Discard; readonly mayImprove: boolean } {
     const { store, roster } = this.#parts;
     const { generation } = store.history.state!;
-    const hasLed = store.entries.termEnds.some((end) => end.index > after && slotOfTerm(end.term) === this.self.slot);
+    const hasLed = store.entries.termEnds.some(
+      (end) => end.index > after && slotOfTerm(end.term) === this.self.slot,
+    );
     const hasPassed = (standing: Standing | null): boolean =>
-      standing !== null && standing.generation === generation && Math.min(standing.vote, standing.entry.term) >= term;
+      standing !== null &&
+      standing.generation === generation &&
+      Math.min(standing.vote, standing.entry.term) >= term;
     const behind = hasLed ? roster.fellows.filter(({ standing }) => !hasPassed(standing)) : [];
     const mayImprove = behind.length > 0 && behind.every(({ isInReach }) => isInReach);
     return { discard: { after, startsNewLog: behind.length > 0 }, mayImprove };
@@ -67,11 +72,14 @@ export class QuorumView {
     const { generation = 0 } = store.history.state!;
     if (roster.inReach.some(({ standing }) => standing === null))
       return 'this replica has not heard all members since its start; try again in a few seconds';
-    if (store.entries.isUsed && this.reachesQuorum) return 'this replica reaches a quorum, so the group goes on by itself';
+    if (store.entries.isUsed && this.reachesQuorum)
+      return 'this replica reaches a quorum, so the group goes on by itself';
     const newer = roster.heard.filter(
       (other) => (other.generation - generation || compareEntries(other.entry, store.entries.last)) > 0,
     );
-    return newer.length === 0 ? null : `${roster.namesOf(newer).join(', ')} has newer writes; run the command there`;
+    return newer.length === 0
+      ? null
+      : `${roster.namesOf(newer).join(', ')} has newer writes; run the command there`;
   }
 
   /**

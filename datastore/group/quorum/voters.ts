@@ -40,7 +40,8 @@ export function nextVoters({ voters, votersMax, seats, primary }: VoterSituation
   const caughtUp = seats.flatMap(({ slot, disk, isCaughtUp }) =>
     isCaughtUp && disk !== null ? { slot, disk } : [],
   );
-  const isDraining = ({ slot }: Voter): boolean => seats.some((seat) => seat.slot === slot && seat.isDraining);
+  const isDraining = ({ slot }: Voter): boolean =>
+    seats.some((seat) => seat.slot === slot && seat.isDraining);
   const without = (leaver: Voter): Voter[] => voters.filter((voter) => voter !== leaver);
   const others = voters.filter(({ slot }) => slot !== primary).sort((a, b) => b.slot - a.slot);
   const staying = voters.filter((voter) => !isDraining(voter)).length;

@@ -340,7 +340,13 @@ export class Replication implements Service {
   }
 
   #createGroup(onFatal: (error: Error) => void): Group | null {
-    const { group = '', electionTimeoutMs = 0, writeAcks = 1, withoutQuorum = '', groupVoters = 0 } = this.#settings;
+    const {
+      group = '',
+      electionTimeoutMs = 0,
+      writeAcks = 1,
+      withoutQuorum = '',
+      groupVoters = 0,
+    } = this.#settings;
     if (group === '') return null;
     const onTail = (discard: Discard): void => onFatal(new TailError(discard));
     const settings = { group, electionTimeoutMs, writeAcks, withoutQuorum, groupVoters, onTail };

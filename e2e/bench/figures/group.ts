@@ -1,4 +1,4 @@
-/** A group of three beside etcd's three members, which promise their clients the same. */
+/** A quorum group of three beside etcd's three members, which promise their clients the same. */
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import { Cluster, type Launcher } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
@@ -14,7 +14,7 @@ import { Sites } from '../wan/sites.ts';
 import { comparisonTable, figure, markdownTable } from './pages.ts';
 import { progress, type BenchOptions, type Findings } from './part.ts';
 
-const GROUP = ['--group=a'];
+const GROUP = ['--group=a', '--without-quorum=stop'];
 const PUTS: BenchCase = { id: 'puts', op: 'put', clients: 200, conns: 21, total: 10_000, valueBytes: 1_024 };
 const READS: BenchCase = { ...PUTS, id: 'reads', op: 'range', total: 20_000 };
 const LONE_PUTS: BenchCase = { ...PUTS, id: 'lone puts', clients: 1, conns: 1, total: 500 };

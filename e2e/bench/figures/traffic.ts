@@ -15,7 +15,12 @@ const STEADY_PER_SECOND = 200;
 const SHAPES = [
   { step: 'traffic-1', title: 'one member', members: 1, flags: [] },
   { step: 'traffic-3', title: 'three independent', members: 3, flags: [] },
-  { step: 'traffic-group', title: 'a group of three', members: 3, flags: ['--group=a'] },
+  {
+    step: 'traffic-group',
+    title: 'a group of three',
+    members: 3,
+    flags: ['--group=a', '--without-quorum=stop'],
+  },
 ] as const;
 export const TRAFFIC_STEPS = SHAPES.map(({ step }) => step);
 

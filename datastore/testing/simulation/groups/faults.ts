@@ -244,8 +244,7 @@ export function possibleFaults(world: World): FaultName[] {
   ];
   // Two replicas without their link are a split group.
   if (size > 2) names.push('cutLink', 'cutLink', 'leave', 'loseDisk', 'restoreDisk');
-  if (size >= 3 && world.hasQuorum)
-    names.push(...Array<FaultName>(8).fill('isolate'));
+  if (size >= 3 && world.hasQuorum) names.push(...Array<FaultName>(8).fill('isolate'));
   names.push(world.sites.length > 1 ? 'crashFarAway' : 'blackout');
   // After a partition, the eviction of a pod is refused for a while.
   if (world.sites.length > 1 && world.apartAtMs === -Infinity)

@@ -8,7 +8,7 @@ import { runGroupSeed } from './run.ts';
 import { HOME } from './world.ts';
 
 const SEEDS = 12;
-const THREE = { sites: [3], storm: false, users: false, beginsUngrouped: false, flags: [] };
+const THREE = { sites: [3], storm: false, users: false, beginsUngrouped: false, flags: [], quorum: 'never' };
 
 test('a seed always gives the same run', async () => {
   expect((await runGroupSeed(3)).digest).toBe((await runGroupSeed(3)).digest);

@@ -47,10 +47,15 @@ const STEPS = {
   /** An entry that takes several pieces, or has no frame, if the limits are small. The next step may interrupt it. */
   largeEntry(world) {
     const put = (i: number) => ({
-      request: { $case: 'request_put' as const, value: { key: Buffer.from(`large/${i}`), value: Buffer.alloc(200) } },
+      request: {
+        $case: 'request_put' as const,
+        value: { key: Buffer.from(`large/${i}`), value: Buffer.alloc(200) },
+      },
     });
     const success = Array.from({ length: 100 }, (_, i) => put(i));
-    world.background(async () => void (await new Client(world, HOME, 'large').call('txn', { success } as never)));
+    world.background(
+      async () => void (await new Client(world, HOME, 'large').call('txn', { success } as never)),
+    );
   },
 } satisfies Record<string, Step>;
 
@@ -71,7 +76,15 @@ const CHANGES = {
   },
 } satisfies Record<string, Step>;
 
-const LIKELY: readonly (keyof typeof STEPS)[] = ['kill', 'reboot', 'split', 'split', 'heal', 'heal', 'reviveAll'];
+const LIKELY: readonly (keyof typeof STEPS)[] = [
+  'kill',
+  'reboot',
+  'split',
+  'split',
+  'heal',
+  'heal',
+  'reviveAll',
+];
 
 export async function quorumStorm(world: World): Promise<void> {
   const { random, trace, plan, counters } = world;

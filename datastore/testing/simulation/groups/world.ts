@@ -185,10 +185,15 @@ export class World extends SimCluster {
       (mate.parts !== null &&
         parts.replication.gossip.connectedLog(mate.parts.store.self.id) === mate.parts.store.replica.log);
     const mates = this.at(site);
-    const voters = Math.min(mates.length, (this.withoutQuorum !== '' && this.plan.voters) || groupLimits.voters);
+    const voters = Math.min(
+      mates.length,
+      (this.withoutQuorum !== '' && this.plan.voters) || groupLimits.voters,
+    );
     const hasItsKind =
       mates.some(({ groupFlags }) => groupFlags.join() !== this.groupFlags.join()) ||
-      (this.hasQuorum ? status.voters?.length === voters && parts.store.entries.isSteady : status.kind === 'merging');
+      (this.hasQuorum
+        ? status.voters?.length === voters && parts.store.entries.isSteady
+        : status.kind === 'merging');
     const isWhole =
       hasItsKind &&
       this.at(site).every(isLinked) &&
