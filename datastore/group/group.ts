@@ -397,7 +397,7 @@ export class Group implements Service {
   #handOverIfDue(): void {
     if (this.primary === null || this.#handover !== null) return;
     const { slot } = this.#parts.store.members.self;
-    const [successor] = this.#isReluctant ? successorsOf(this.#parts, this.primary) : [];
+    const [successor] = this.#isReluctant || this.isLearner ? successorsOf(this.#parts, this.primary) : [];
     if (successor !== undefined) void this.#handOverTo(successor);
     else if (this.#needsStrides) void this.#handOverTo(slot);
     else if (this.primary.isOpen && this.#kind.isDue) void this.#handOverTo(slot, true);
@@ -651,7 +651,7 @@ export class Group implements Service {
   }
 
   get #isReluctant(): boolean {
-    const isUnfit = this.#disk.isStuck || !this.#parts.store.disk.isWritable || this.isLearner;
+    const isUnfit = this.#disk.isStuck || !this.#parts.store.disk.isWritable;
     return this.#isLeaving || isUnfit || this.#awaitedSurvivors.length > 0;
   }
 

@@ -3,13 +3,13 @@ import { rethrowBug } from '../base/assert.ts';
 import type { Clock } from '../host/host.ts';
 import type { GroupParts } from './parts.ts';
 import type { Primary } from './primary.ts';
+import { isVoter } from './quorum/voters.ts';
 
 /** The slots of the followers that could take over, the most advanced first. */
-export function successorsOf({ roster }: GroupParts, primary: Primary): number[] {
-  return roster.inReach
-    .flatMap(({ slot, standing }) =>
-      standing?.isReluctant === false && primary.roundOf(slot) > 0 ? slot : [],
-    )
+export function successorsOf({ roster, store: { entries } }: GroupParts, primary: Primary): number[] {
+  return roster.heard
+    .filter((other) => !other.isReluctant && (!entries.isUsed || isVoter(entries.lineage.voters, other)))
+    .flatMap(({ slot }) => (primary.roundOf(slot) > 0 ? slot : []))
     .sort((a, b) => primary.roundOf(b) - primary.roundOf(a));
 }
 

@@ -81,7 +81,7 @@ const standing = {
   historyTerm: number,
   /** Where its history ends; 0 if it has none. */
   revision: number,
-  /** It is about to leave, its disk is full or stuck, it has no vote, or it waits for members that outlived it. */
+  /** It is about to leave, its disk is full or stuck, or it waits for members that have outlived it. */
   isReluctant: flag,
   /** The slot of the member to which it has handed over. */
   successor: optional(number),

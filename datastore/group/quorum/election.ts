@@ -10,7 +10,7 @@ import { assert } from '../../base/assert.ts';
 import { compareEntries, type Voter } from '../../store/group-port.ts';
 import type { Standing } from '../messages.ts';
 import { termAbove, type Elector } from '../terms.ts';
-import { isQuorum } from './voters.ts';
+import { isQuorum, isVoter } from './voters.ts';
 
 export type Member = Pick<
   Standing,
@@ -132,7 +132,7 @@ export class QuorumElection implements Elector {
       this.isCandidate = false;
       this.successor = this.#eligibleMs = null;
       this.#followedMs = nowMs + this.#timeoutMs / 2;
-    } else if (nowMs - this.#eligibleMs >= this.#rivalsAhead(own, free) * this.#timeoutMs) {
+    } else if (nowMs - this.#eligibleMs >= this.#rivalsAhead(own, free, voters) * this.#timeoutMs) {
       this.isCandidate = true;
       this.term = termAbove([this.term, ...others.map(({ term }) => term)], this.#slot);
     }
@@ -143,10 +143,10 @@ export class QuorumElection implements Elector {
    * Instead of Raft's random timeouts, members take turns by rank. So the first stands at once, and a better one
    * that cannot reach a quorum holds up the others for only one election timeout.
    */
-  #rivalsAhead(own: Member, free: readonly Member[]): number {
+  #rivalsAhead(own: Member, free: readonly Member[], voters: readonly Voter[]): number {
     const successor = [own, ...free].find((member) => member.successor !== null)?.successor;
-    const willingness = ({ isReluctant, slot }: Member): number =>
-      isReluctant ? 0 : slot === successor ? 2 : 1;
+    const willingness = (member: Member): number =>
+      member.isReluctant || !isVoter(voters, member) ? 0 : member.slot === successor ? 2 : 1;
     const hasOwnVote = ({ role, term }: Member): boolean => role === 'candidate' && term === this.term;
     const isAhead = (other: Member): boolean =>
       (compareEntries(other.entry, own.entry) ||
