@@ -1,7 +1,9 @@
 /**
  * Runs the end-to-end suites, each in its own process.
  *
- *   npm run e2e -- [--smoke | --long | --only NAME[,NAME]] [--no-setup] [--list]
+ *   npm run e2e -- [--smoke | --long | --part K/N | --only NAME[,NAME]] [--no-setup] [--list]
+ *
+ * `--part K/N` runs the K-th of N parts of the long suites, as the nightly workflow does.
  *
  * Suites run in two lanes at the same time, and after them those that need the machine for themselves (see
  * suite.ts). The output of the second lane is printed between two suites of the first. A failed suite does
@@ -24,7 +26,7 @@ import {
   type Result,
 } from './results.ts';
 import { smokeSuites, suites } from './suites.ts';
-import type { Suite } from './suite.ts';
+import { partOf, type Suite } from './suite.ts';
 import { TempDir } from './support/temp.ts';
 
 const ROOT = join(import.meta.dirname, '..');
@@ -216,6 +218,7 @@ async function main(): Promise<number> {
   const { values: options } = parseArgs({
     options: {
       only: { type: 'string' },
+      part: { type: 'string' },
       smoke: { type: 'boolean', default: false },
       long: { type: 'boolean', default: false },
       'no-setup': { type: 'boolean', default: false },
@@ -229,7 +232,10 @@ async function main(): Promise<number> {
     }
     return 0;
   }
-  const chosen = choose(options.only, options.smoke, options.long);
+  const chosen =
+    options.part === undefined
+      ? choose(options.only, options.smoke, options.long)
+      : partOf(suites, options.part);
 
   await using dir = TempDir.create('results');
   const outcomes = new Outcomes(chosen);

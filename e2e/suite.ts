@@ -40,3 +40,19 @@ export const suite = (
   lane: 'first',
   ...more,
 });
+
+/**
+ * Divides the long suites into parts whose time limits add up to about the same.
+ * @param part as "2/8"
+ */
+export function partOf(suites: readonly Suite[], part: string): Suite[] {
+  const [number = 0, count = 0] = /^\d+\/\d+$/.test(part) ? part.split('/').map(Number) : [];
+  if (number < 1 || number > count) throw new Error(`'${part}' is no part; write the second of eight as 2/8`);
+  const minutes = Array<number>(count).fill(0);
+  const longestFirst = suites.filter(({ long }) => long).sort((a, b) => b.limitMinutes - a.limitMinutes);
+  return longestFirst.filter(({ limitMinutes }) => {
+    const shortest = minutes.indexOf(Math.min(...minutes));
+    minutes[shortest]! += limitMinutes;
+    return shortest === number - 1;
+  });
+}
