@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { partOf } from './suite.ts';
-import { suites } from './suites.ts';
+import { partOf } from '../e2e/suite.ts';
+import { suites } from '../e2e/suites.ts';
 
 test('the parts of the nightly run have each long suite once, and can end within the limit of their job', () => {
   const parts = [1, 2, 3, 4, 5, 6, 7, 8].map((number) => partOf(suites, `${number}/8`));
