@@ -33,6 +33,7 @@ const SLOW = [
   // Real processes, and whole installations.
   '**/datastore/group/group.test.ts',
   '**/datastore/cli/site/site.test.ts',
+  '**/datastore/cli/kine/copy.test.ts',
   '**/datastore/cli/fleet/*.test.ts',
   '**/datastore/main.test.ts',
   '**/datastore/cli/(backup|command-line|dev|environment).test.ts',

@@ -42,6 +42,8 @@ async function run({ command, args: rest }: CommandLine): Promise<number> {
       return (await import('./cli/check.ts')).check(rest, process.env, print);
     case 'import':
       return (await import('./cli/import.ts')).importKeys(rest, process.env, print);
+    case 'export':
+      return (await import('./cli/export.ts')).exportKeys(rest, process.env, print);
     case 'snapshot':
       return (await import('./cli/snapshot.ts')).snapshot(rest, process.env, print);
     case 'backup':

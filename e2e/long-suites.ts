@@ -253,6 +253,20 @@ export const longSuites: readonly Suite[] = [
     },
   ),
   suite(
+    'kine/import',
+    'edgestore import and export with the real kine: sockets, a killed kine, and 100,000 objects',
+    ['e2e/kine/import.ts'],
+    10,
+    { tools: ['kine'], lane: 'alone', long: true },
+  ),
+  suite(
+    'kine/guide',
+    "The guide to moving from K3s's SQLite, with the real kine and Kubernetes: there, a second machine, and back",
+    ['e2e/kine/guide.ts'],
+    15,
+    { tools: ['etcd', 'k8s', 'kwok', 'kine'], root: true, long: true },
+  ),
+  suite(
     'docs/kubeadm',
     'kubeadm with two kubelets: the move from etcd, join, failover, upgrade, reset, and the move back',
     ['e2e/guides/main.ts', '--only', 'kubeadm'],

@@ -32,7 +32,7 @@ export interface ClientCredentials extends TlsCredentials {
 }
 
 export interface Endpoint {
-  /** host:port */
+  /** host:port, or unix:PATH for gRPC */
   readonly address: string;
   readonly tls: boolean;
 }
@@ -54,6 +54,7 @@ const keepalive: ClientOptions = { 'grpc.keepalive_time_ms': 30_000, 'grpc.keepa
 
 /** As for etcdctl, HTTPS_PROXY also applies to an endpoint without TLS. */
 function proxyFor({ address }: Endpoint): string | undefined {
+  if (/^unix:(?!\d+$)/.test(address)) return undefined;
   const url = URL.parse(`https://${address}`);
   return url === null ? undefined : proxyFromEnvironment(url, process.env);
 }

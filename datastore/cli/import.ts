@@ -1,13 +1,20 @@
-/** `edgestore import`: copies a running etcd or EdgeStore into a running EdgeStore. */
+/** `edgestore import`: copies etcd, kine or EdgeStore into a running EdgeStore. */
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { errCompacted } from '../base/errors.ts';
 import { printable, printableKey } from '../base/printable.ts';
 import { ConfigError } from '../config/errors.ts';
-import { parseEndpoint } from './client.ts';
+import { parseEndpoint, type Endpoint } from './client.ts';
 import { helpFlag, helpOf, usage } from './flags.ts';
-import { keysOf, withPrefix, type KeyBounds } from './mirror/keys.ts';
-import { Mirror, type Verification } from './mirror/mirror.ts';
+import { copyFromKine } from './kine/copy.ts';
+import { KineDatabase } from './kine/database.ts';
+import { KineServer, isKine } from './kine/server.ts';
+import type { KineSource } from './kine/source.ts';
+import type { Verification } from './mirror/comparison.ts';
+import { firstKey, withPrefix, type KeyBounds } from './mirror/keys.ts';
+import { Mirror } from './mirror/mirror.ts';
 import { StoreClient, StoreError } from './mirror/store-client.ts';
 import { checkUsersCanBeCopied, copyUsers, usersOf } from './mirror/users.ts';
 import { ProgressLine, type Print } from './progress.ts';
@@ -21,7 +28,8 @@ import {
 } from './target.ts';
 
 const flags = {
-  from: { type: 'string', value: 'HOST:PORT', help: 'Client address of the store to copy.' },
+  from: { type: 'string', 
+ value: 'SOURCE', help: 'The store to copy: HOST:PORT, unix://PATH, or the file state.db of a stopped kine.' },
   'from-cacert': { type: 'string', value: 'FILE', help: 'CA certificate that verifies that store.' },
   'from-cert': { type: 'string', value: 'FILE', help: 'Client certificate for that store.' },
   'from-key': { type: 'string', value: 'FILE', help: 'Key of that client certificate.' },
@@ -52,11 +60,14 @@ const flags = {
 } as const;
 
 export const importUsage = usage(
-  'edgestore import --from HOST:PORT [flags]',
+  'edgestore import --from SOURCE [flags]',
   [
     `
-      Copies the keys and leases of a running etcd, or of another EdgeStore, into a replica of a running
-      EdgeStore. Then compares all keys and values, and prints their number and their SHA-256.`,
+      Copies the keys and leases of a running etcd, kine or EdgeStore into a replica of a running EdgeStore.
+      Then compares all keys and values, and prints their number and their SHA-256.`,
+    `
+      The SQLite database of a stopped kine or K3s is read with its write-ahead log, through a copy in $TMPDIR
+      or /var/tmp. --follow and --users are not for kine.`,
     `
       With --follow, clients can continue to use the old store. To switch, stop them, press Ctrl-C, wait for
       the result of the comparison, and start them with the new store.`,
@@ -72,18 +83,28 @@ export const importUsage = usage(
 /** Pause after an error while following. */
 const RETRY_MS = 2_000;
 
+const parse = (args: readonly string[]) => parseArgs({ args: [...args], options: flags }).values;
+
+/** What an import needs besides its source. */
+interface Import {
+  readonly values: ReturnType<typeof parse>;
+  readonly admin: AdminTarget;
+  readonly target: StoreClient;
+  readonly print: Print;
+}
+
 /** @returns the exit code @throws ConfigError */
 export async function importKeys(
   args: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
   print: Print,
 ): Promise<number> {
-  const { values } = parseArgs({ args: [...args], options: flags });
+  const values = parse(args);
   if (values.help) {
     print(helpOf(importUsage));
     return 0;
   }
-  if (values.from === undefined) throw new ConfigError('usage: edgestore import --from HOST:PORT [flags]');
+  if (values.from === undefined) throw new ConfigError('usage: edgestore import --from SOURCE [flags]');
   const files = credentialsFrom(
     {
       cacert: values['from-cacert'],
@@ -93,23 +114,89 @@ export async function importKeys(
     },
     {},
   );
-  const source = new StoreClient(parseEndpoint(values.from, files.caFile + files.certFile !== ''), files);
+  const endpoint = sourceEndpoint(values.from, files.caFile + files.certFile !== '');
+  const source = endpoint === null ? null : new StoreClient(endpoint, files);
   const admin = targetFrom({ ...values, timeout: '30' }, environment);
-  const target = new StoreClient(admin.endpoint, admin.credentials);
+  const work = { values, admin, target: new StoreClient(admin.endpoint, admin.credentials), print };
+  try {
+    await checkIsReplica(admin);
+    if (source === null) await fromKineDatabase(values.from, work);
+    else if (await isKine(source)) await fromKineServer(new KineServer(source, print), work);
+    else await fromEtcd(source, work);
+    return 0;
+  } finally {
+    source?.close();
+    work.target.close();
+  }
+}
+
+/** @returns null for a file @throws ConfigError */
+function sourceEndpoint(from: string, tlsByDefault: boolean): Endpoint | null {
+  const socket = /^unix:\/\/(.+)/.exec(from)?.[1];
+  if (socket === undefined && /^(https?:\/\/)?[^/]+:\d+\/?\s*$/.test(from))
+    return parseEndpoint(from, tlsByDefault);
+  const path = socket ?? from;
+  const found = statSync(path, { throwIfNoEntry: false });
+  if (found?.isSocket() === true) {
+    if (tlsByDefault) throw new ConfigError('--from-cacert and --from-cert are not for a Unix socket');
+    return { address: `unix:${resolve(path)}`, tls: false };
+  }
+  if (socket !== undefined) throw new ConfigError(`there is no socket ${resolve(path)}: is the store running?`);
+  if (found?.isFile() === true) return null;
+  throw new ConfigError(`--from must be HOST:PORT, unix://PATH or a file, and there is no file "${from}"`);
+}
+
+const raiseRevision = (admin: AdminTarget): Promise<unknown> =>
+  requestAdmin(admin, 'POST', '/admin/raise-revision');
+
+const changedSince = (source: string): string =>
+  `${source} has changed since, and those changes are not copied. If its clients still write, stop them, ` +
+  'and repeat the import with --resume';
+
+async function fromKineDatabase(path: string, work: Import): Promise<void> {
+  await checkForKine(work);
+  work.print(`checking ${path}`);
+  const source = new KineDatabase(path);
+  try {
+    await fromKine(source, work);
+    source.checkUnchanged();
+  } finally {
+    source.close();
+  }
+}
+
+async function fromKineServer(source: KineServer, work: Import): Promise<void> {
+  await checkForKine(work);
+  const copied = await fromKine(source, work);
+  if ((await source.revision()) > copied) work.print(changedSince(source.name));
+}
+
+async function checkForKine({ values, target }: Import): Promise<void> {
+  if (values.users) throw new ConfigError('kine has no users: omit --users');
+  if (values.follow)
+    throw new ConfigError(
+      '--follow is not for kine. Import without it, stop the clients, and repeat the import with --resume',
+    );
+  if (!values.resume) await checkEmpty(target, withPrefix(values.prefix));
+}
+
+const fromKine = (source: KineSource, { values, admin, target, print }: Import): Promise<bigint> =>
+  copyFromKine({ source, target, prefix: values.prefix, raiseRevision: () => raiseRevision(admin), print });
+
+/** Also from another EdgeStore. */
+async function fromEtcd(source: StoreClient, { values, admin, target, print }: Import): Promise<void> {
   const bounds = withPrefix(values.prefix);
   const line = new ProgressLine();
   const mirror = new Mirror(source, target, bounds, (compared, written) =>
     line.show(() => `keys compared: ${compared}, written: ${written}`),
   );
   try {
-    await checkIsReplica(admin);
     if (values.users) await checkUsersCanBeCopied(source, target);
     else if ((await usersOf(source).catch(() => [])).length > 0)
       print(`${source.endpoint.address} has users, which are only copied with --users`);
     const isNew = !values.resume;
     if (isNew) await checkEmpty(target, bounds);
-    if (isNew || (await target.revision()) <= (await source.revision()))
-      await requestAdmin(admin, 'POST', '/admin/raise-revision');
+    if (isNew || (await target.revision()) <= (await source.revision())) await raiseRevision(admin);
     void mirror.leases.run();
     const { keys, hash } = await copyAndVerify(mirror, values.follow ? stopSignal() : null, (text) => {
       line.clear();
@@ -121,11 +208,7 @@ export async function importKeys(
     print(
       `${keys} keys are equal at revision ${mirror.applied} of ${source.endpoint.address}. SHA-256: ${hash}`,
     );
-    if ((await source.revision()) > mirror.applied!)
-      print(
-        `${source.endpoint.address} has changed since, and those changes are not copied. If its clients ` +
-          'still write, stop them, and repeat the import with --resume',
-      );
+    if ((await source.revision()) > mirror.applied!) print(changedSince(source.endpoint.address));
     if (values.users) {
       const { users, roles, enabled, otherUsers } = await copyUsers(source, target);
       print(
@@ -134,12 +217,9 @@ export async function importKeys(
       if (otherUsers.length > 0)
         print(`these users are not from the old store, and keep their roles: ${JSON.stringify(otherUsers)}`);
     }
-    return 0;
   } finally {
     line.clear();
     mirror.leases.stop();
-    source.close();
-    target.close();
   }
 }
 
@@ -186,10 +266,10 @@ async function checkIsReplica(admin: AdminTarget): Promise<void> {
 }
 
 async function checkEmpty(target: StoreClient, bounds: KeyBounds): Promise<void> {
-  const found = (await keysOf(target, bounds, 0n).next()).value ?? null;
+  const found = await firstKey(target, bounds);
   if (found === null) return;
   throw new ConfigError(
-    `${target.endpoint.address} has keys already, such as "${printableKey(found.key)}". Use ` +
+    `${target.endpoint.address} has keys already, such as "${printableKey(found)}". Use ` +
       '--resume to continue an import: it deletes keys that the source does not have',
   );
 }

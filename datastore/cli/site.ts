@@ -13,7 +13,8 @@ import { failover } from './site/failover.ts';
 import { fleetAccess, joinFleet, type FleetAccess } from './site/fleet.ts';
 import { EditedFilesError, SiteInstallation } from './site/installation.ts';
 import { acceptInvitation, openInvitation, parseLine, previewInvitation } from './site/invitation.ts';
-import { createClusterKeys } from './site/keys.ts';
+import { hasK3sOnSqlite, takeOverK3s } from './site/k3s-takeover.ts';
+import { createClusterKeys, type ClusterKeys } from './site/keys.ts';
 import {
   TOLERATION_SECONDS,
   checkMachine,
@@ -23,7 +24,7 @@ import {
   type SiteMember,
   type SiteSettings,
 } from './site/settings.ts';
-import { fetchLocalReplica, membersOf, siteStatus } from './site/status.ts';
+import { fetchLocalReplica, localTarget, membersOf, siteStatus } from './site/status.ts';
 
 const INVITATION_PORT = 2383;
 const INVITATION_MINUTES = 15;
@@ -129,6 +130,11 @@ export const siteUsage = usage(
   {
     init: {
       summary: 'Set up the first site of a cluster, and invite the second.',
+      description: [
+        `
+          With --layout k3s on a K3s server that uses SQLite, it prints a plan, copies the data of the stopped
+          server into the replica, and invites no machine. See docs/guides/moving-from-k3s.md.`,
+      ],
       flags: [
         ...MACHINE,
         ...VERSIONS,
@@ -262,7 +268,18 @@ function resume(installation: SiteInstallation, values: SiteFlags): Promise<void
   if (changed !== undefined)
     throw new ConfigError(`this machine is a site already, with --${changed} ${saved[fields[changed]]}`);
   installation.print(`This machine is the site ${saved.name} already.`);
-  return installation.install(withToleration(withReplicaFlags(saved, values), values), installation.keys());
+  return install(installation, withToleration(withReplicaFlags(saved, values), values), installation.keys());
+}
+
+function install(installation: SiteInstallation, settings: SiteSettings, keys: ClusterKeys): Promise<void> {
+  if (settings.isTakingOver !== true) return installation.install(settings, keys);
+  const { root, print } = installation;
+  return takeOverK3s(installation, settings, keys, async () => {
+    print('Waiting for the replica.');
+    // With --root, nothing has started it.
+    await awaitMembers(root, root === '/' ? REPLICA_START_MS : 0);
+    return localTarget(root);
+  });
 }
 
 async function linkToHub(installation: SiteInstallation, fleet: FleetAccess | null): Promise<void> {
@@ -280,16 +297,24 @@ async function init(
   values: SiteFlags,
   fleet: FleetAccess | null,
 ): Promise<void> {
-  if (installation.exists()) await resume(installation, values);
+  const isNew = !installation.exists();
+  const isTakingOver = isNew
+    ? values.layout === 'k3s' && hasK3sOnSqlite(installation.root)
+    : installation.settings().isTakingOver === true;
+  if (!isNew) await resume(installation, values);
   else {
     const first = { cluster: randomBytes(4).toString('hex'), slot: 0, statefulSets: true, peers: [] };
-    const settings = withFlags({ ...thisMachine(values), ...defaults, ...first }, values);
+    const settings = withFlags(
+      { ...thisMachine(values), ...defaults, ...first, ...(isTakingOver && { isTakingOver }) },
+      values,
+    );
     const keys = await createClusterKeys(Date.now());
     await installation.preflight(settings, keys);
-    await installation.install(settings, keys);
+    await install(installation, settings, keys);
   }
   await linkToHub(installation, fleet);
-  if (values.alone === true || installation.root !== '/') return;
+  // After a takeover K3s is stopped, and should not wait for a guest.
+  if (values.alone === true || isTakingOver || installation.root !== '/') return;
   if (installation.exists() && installation.settings().peers.length > 0) return;
   if (!installation.dryRun) await invite(installation);
   else
@@ -317,14 +342,14 @@ async function join(installation: SiteInstallation, line: string, values: SiteFl
   installation.print('"edgestore site status" shows when the site is ready.');
 }
 
-async function awaitMembers(root: string): Promise<ReturnType<typeof membersOf>> {
-  for (const endMs = Date.now() + REPLICA_START_MS; ; await sleep(250)) {
+async function awaitMembers(root: string, waitMs = REPLICA_START_MS): Promise<ReturnType<typeof membersOf>> {
+  for (const endMs = Date.now() + waitMs; ; await sleep(250)) {
     try {
       const replica = await fetchLocalReplica(root);
       if (replica.why !== null) throw new ConfigError(replica.why);
       return membersOf(replica);
     } catch (error) {
-      if (Date.now() > endMs) throw new ConfigError(`its replica is not ready: ${(error as Error).message}`);
+      if (Date.now() >= endMs) throw new ConfigError(`its replica is not ready: ${(error as Error).message}`);
     }
   }
 }
@@ -376,6 +401,8 @@ export async function site(args: readonly string[], print: (text: string) => voi
     throw new ConfigError('--fleet-hub needs a running replica, and --root starts none');
 
   const installation = new SiteInstallation(resolve(values.root ?? '/'), values['dry-run'] === true, print);
+  if (!['init', 'renew'].includes(command) && installation.exists() && installation.settings().isTakingOver)
+    throw new ConfigError('the takeover of K3s has not finished: run "edgestore site init" again');
   if (command === 'status') return siteStatus(installation.root, installation.settings(), print);
   if (command === 'invite') return (await invite(installation)) ? 0 : 1;
   if (command === 'init') await init(installation, values, fleet);

@@ -4,6 +4,7 @@ import { checkUsage } from '../../datastore/cli/check.ts';
 import { conflictsUsage } from '../../datastore/cli/conflicts.ts';
 import { devUsage } from '../../datastore/cli/dev.ts';
 import { drainUsage } from '../../datastore/cli/drain.ts';
+import { exportUsage } from '../../datastore/cli/export.ts';
 import { fleetUsage } from '../../datastore/cli/fleet/flags.ts';
 import { importUsage } from '../../datastore/cli/import.ts';
 import { manifestUsage } from '../../datastore/cli/manifest.ts';
@@ -30,6 +31,7 @@ export const commandUsages = {
   snapshot: snapshotUsage,
   backup: backupUsage,
   import: importUsage,
+  export: exportUsage,
   site: siteUsage,
   fleet: fleetUsage,
   manifest: manifestUsage,

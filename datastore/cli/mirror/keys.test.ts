@@ -91,3 +91,11 @@ test('on a slow link, pages do not grow again until they take too long', async (
   clock.mockRestore();
   expect([found.length, timeouts]).toEqual([200, 1]);
 });
+
+test('a list that ends before the number of keys that the store counts is an error', async () => {
+  const range = async () => ({ kvs: [KeyValue.fromPartial({ key: Buffer.from('a') })], count: 1_500n });
+  const store = { endpoint: { address: 'x:1' }, range } as unknown as StoreClient;
+  await expect(Array.fromAsync(keysOf(store, withPrefix(''), 5n))).rejects.toThrow(
+    'counts 1500 keys, but lists 1',
+  );
+});

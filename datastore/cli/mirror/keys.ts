@@ -65,6 +65,8 @@ export async function* keysOf(
 ): AsyncGenerator<KeyValue, void> {
   let { key } = bounds;
   let limit = 100;
+  let counted: bigint | undefined;
+  let listed = 0;
   for (;;) {
     const request = { ...bounds, key, revision, limit: BigInt(limit) };
     const startMs = Date.now();
@@ -85,12 +87,22 @@ export async function* keysOf(
       if (!isLocalKey(kv.key)) yield kv;
     }
     const last = kvs.at(-1);
-    if (!more || last === undefined) return;
+    counted ??= page.count;
+    listed += kvs.length;
+    if (!more || last === undefined) {
+      // Other implementations of etcd's API may end a list early, without an error.
+      if (revision === 0n || !(listed < counted)) return;
+      throw new ConfigError(`${store.endpoint.address} counts ${counted} keys, but lists ${listed}`);
+    }
     key = Buffer.concat([last.key, AFTER]);
     const growth = Math.min(PAGE_BYTES / bytes, PAGE_MS / tookMs);
     limit = Math.max(1, Math.min(PAGE_KEYS_MAX, 4 * limit, Math.floor(growth * kvs.length)));
   }
 }
+
+/** null: there is none. */
+export const firstKey = async (store: StoreClient, bounds: KeyBounds): Promise<Buffer | null> =>
+  (await keysOf(store, bounds, 0n).next()).value?.key ?? null;
 
 /** A key as the two stores have it; null: it does not exist there. */
 export type SourceAndTarget = readonly [source: KeyValue | null, target: KeyValue | null];

@@ -17,14 +17,14 @@ interface MirroredLease {
 }
 
 export class MirroredLeases {
-  readonly #source: StoreClient;
+  readonly #source: Pick<StoreClient, 'leaseTtl'>;
   readonly #target: StoreClient;
   /** By id. A lease that has ended at the source resolves to null. */
   readonly #leases = new Map<bigint, Promise<MirroredLease | null>>();
   #stopped = false;
   #lost = false;
 
-  constructor(source: StoreClient, target: StoreClient) {
+  constructor(source: Pick<StoreClient, 'leaseTtl'>, target: StoreClient) {
     this.#source = source;
     this.#target = target;
   }

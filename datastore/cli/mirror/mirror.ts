@@ -1,11 +1,11 @@
 /** Makes the keys of one store equal to those of another, and keeps them so. */
-import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KeyValue } from '../../api/generated/mvccpb/kv.ts';
 import { WatchRequest, type WatchResponse } from '../../api/generated/etcdserverpb/rpc.ts';
 import { errCompacted, errLeaseNotFound } from '../../base/errors.ts';
-import { printableKey } from '../../base/printable.ts';
 import { ConfigError } from '../../config/errors.ts';
+import { IMPORT_ADVICE, compare, type Verification } from './comparison.ts';
+import { ConcurrentWrites } from './concurrent-writes.ts';
 import { checkBounds, isLocalKey, keysOf, pairs, type KeyBounds } from './keys.ts';
 import { MirroredLeases } from './leases.ts';
 import { StoreError, type StoreClient } from './store-client.ts';
@@ -14,20 +14,13 @@ import { StoreError, type StoreClient } from './store-client.ts';
 const WRITES_MAX = 64;
 const PROGRESS_INTERVAL_MS = 250;
 
-export interface Verification {
-  readonly keys: number;
-  /** SHA-256 over all keys and values. */
-  readonly hash: string;
-}
-
 export class Mirror {
   readonly leases: MirroredLeases;
   readonly #source: StoreClient;
   readonly #target: StoreClient;
   readonly #bounds: KeyBounds;
   readonly #onKeys: (compared: number, written: number) => void;
-  readonly #writing = new Set<Promise<void>>();
-  #failure: unknown = null;
+  readonly #writes = new ConcurrentWrites(WRITES_MAX);
   #written = 0;
   /** The target has all changes up to this revision of the source; null: not known. */
   applied: bigint | null = null;
@@ -58,7 +51,7 @@ export class Mirror {
       else if (theirs === null || theirs.lease !== ours.lease || !theirs.value.equals(ours.value))
         await this.#write(() => this.#put(ours));
     }
-    await this.#flush();
+    await this.#writes.flush();
     this.applied = revision;
   }
 
@@ -126,32 +119,16 @@ export class Mirror {
    * Compares all keys, values and leases at revision `applied` of the source.
    * @throws ConfigError if they differ
    */
-  async verify(): Promise<Verification> {
-    const hash = createHash('sha256');
-    const length = Buffer.alloc(8);
-    let keys = 0;
-    let differing = 0;
-    let first = '';
-    const source = keysOf(this.#source, this.#bounds, this.applied!);
-    const target = keysOf(this.#target, this.#bounds, 0n);
-    for await (const [ours, theirs] of pairs(source, target)) {
-      this.#onKeys(++keys, this.#written);
-      const { key, value } = (ours ?? theirs)!;
-      if (ours === null || !(await this.#isCopied(ours, theirs))) {
-        differing++;
-        first ||= `"${printableKey(key)}"`;
-      }
-      length.writeUInt32LE(key.length, 0);
-      length.writeUInt32LE(value.length, 4);
-      hash.update(length).update(key).update(value);
-    }
-    if (differing > 0)
-      throw new ConfigError(
-        `${differing} keys differ between ${this.#source.endpoint.address} and ` +
-          `${this.#target.endpoint.address}, the first is ${first}: does another client write to the ` +
-          `target? Repeat the import with --resume`,
-      );
-    return { keys, hash: hash.digest('hex') };
+  verify(): Promise<Verification> {
+    return compare(
+      { name: this.#source.endpoint.address, keys: keysOf(this.#source, this.#bounds, this.applied!) },
+      { name: this.#target.endpoint.address, keys: keysOf(this.#target, this.#bounds, 0n) },
+      {
+        isCopied: (ours, theirs) => this.#isCopied(ours, theirs),
+        onKeys: (compared) => this.#onKeys(compared, this.#written),
+        advice: IMPORT_ADVICE,
+      },
+    );
   }
 
   /**
@@ -181,7 +158,7 @@ export class Mirror {
       // 1: DELETE
       await this.#write(() => (Number(type) === 1 ? this.#target.delete(kv!.key) : this.#put(kv!)));
     }
-    await this.#flush();
+    await this.#writes.flush();
   }
 
   async #put({ key, value, lease }: KeyValue): Promise<void> {
@@ -193,22 +170,7 @@ export class Mirror {
     });
   }
 
-  /** Starts a write, as soon as not too many are in progress. @throws the error of an earlier one */
-  async #write(write: () => Promise<void>): Promise<void> {
-    while (this.#writing.size >= WRITES_MAX) await Promise.race(this.#writing);
-    if (this.#failure !== null) await this.#flush();
-    const written = write().then(
-      () => void this.#written++,
-      (error: unknown) => void (this.#failure ??= error),
-    );
-    const done = written.finally(() => this.#writing.delete(done));
-    this.#writing.add(done);
-  }
-
-  async #flush(): Promise<void> {
-    await Promise.all(this.#writing);
-    const failure = this.#failure;
-    this.#failure = null;
-    if (failure !== null) throw failure;
+  #write(write: () => Promise<void>): Promise<void> {
+    return this.#writes.start(() => write().then(() => this.#written++));
   }
 }

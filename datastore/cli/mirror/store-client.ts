@@ -1,4 +1,4 @@
-/** A connection to an etcd or an EdgeStore whose keys are copied, or to which they are copied. */
+/** A connection to an etcd, a kine or an EdgeStore whose keys are copied, or to which they are copied. */
 import { status, type CallOptions, type Client, type ClientDuplexStream } from '@grpc/grpc-js';
 import {
   DeleteRangeRequest,
@@ -15,9 +15,12 @@ import {
   RangeResponse,
   SnapshotRequest,
   SnapshotResponse,
+  TxnRequest,
+  TxnResponse,
   WatchRequest,
   WatchResponse,
 } from '../../api/generated/etcdserverpb/rpc.ts';
+import type { KeyValue } from '../../api/generated/mvccpb/kv.ts';
 import type { MessageCodec } from '../../api/services/rpc.ts';
 import { ConfigError } from '../../config/errors.ts';
 import { openClient, type ClientCredentials, type Endpoint } from '../client.ts';
@@ -31,6 +34,8 @@ export class StoreError extends ConfigError {
   /** The error of the server, without the address. */
   readonly reason: string;
   readonly timedOut: boolean;
+  /** The server has refused the request itself, for example for its size. */
+  readonly isInvalid: boolean;
 
   constructor(endpoint: Endpoint, error: unknown) {
     const { code, details, message } = error as { code?: status; details?: string; message: string };
@@ -38,6 +43,7 @@ export class StoreError extends ConfigError {
     super(`${endpoint.address}: ${reason}`);
     this.reason = reason;
     this.timedOut = code === status.DEADLINE_EXCEEDED;
+    this.isInvalid = code === status.INVALID_ARGUMENT || reason.includes('larger than max');
   }
 }
 
@@ -66,6 +72,14 @@ export class StoreClient {
 
   async put(key: Buffer, value: Buffer, lease: bigint): Promise<void> {
     await this.call('KV/Put', PutRequest, PutResponse, PutRequest.fromPartial({ key, value, lease }));
+  }
+
+  /** Puts keys in one transaction. */
+  async putAll(kvs: readonly KeyValue[]): Promise<void> {
+    const success = kvs.map(({ key, value, lease }) => ({
+      request: { $case: 'request_put' as const, value: PutRequest.fromPartial({ key, value, lease }) },
+    }));
+    await this.call('KV/Txn', TxnRequest, TxnResponse, { compare: [], success, failure: [] });
   }
 
   async delete(key: Buffer): Promise<void> {

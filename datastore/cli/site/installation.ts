@@ -14,14 +14,14 @@ import {
   type SiteFile,
 } from './files.ts';
 import { keyFiles, type ClusterKeys } from './keys.ts';
-import { STATE_DIR, TARGET, layoutFiles } from './layouts.ts';
+import { K3S_CONFIG, K3S_DB_DIR, STATE_DIR, TARGET, k3sConfig, layoutFiles } from './layouts.ts';
 import { DATA_DIR } from './programs.ts';
 import { checkSettings, type SiteSettings } from './settings.ts';
 
 const SETTINGS = `${STATE_DIR}/settings.json`;
 const KEYS = `${STATE_DIR}/keys.json`;
 /** With data in one of these, a new site would take over a store, or put an empty one in its place. */
-const DATA_DIRS = [DATA_DIR, '/var/lib/etcd', '/var/lib/rancher/k3s/server/db'];
+const DATA_DIRS = [DATA_DIR, '/var/lib/etcd', K3S_DB_DIR];
 /** Where systemd looks for the programs of units. */
 const SYSTEMD_PATH = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin'];
 
@@ -56,8 +56,11 @@ export class SiteInstallation {
     const hasData = (path: string): boolean =>
       existsSync(path) && readdirSync(path).some((name) => name !== 'lost+found');
     const files = [...(await keyFiles(this.root, site, keys, Date.now())), ...layoutFiles(site)];
+    const { isTakingOver = false } = site;
     const taken = [
-      ...DATA_DIRS.filter((path) => hasData(join(this.root, path))),
+      ...DATA_DIRS.filter((path) => !(isTakingOver && path === K3S_DB_DIR) && hasData(join(this.root, path))),
+      // A takeover would take this file for the sign that it has finished.
+      ...(isTakingOver && existsSync(join(this.root, K3S_CONFIG)) ? [K3S_CONFIG] : []),
       ...changesOf(this.root, files)
         .filter(({ action }) => action === 'conflict')
         .map(({ path }) => path),
@@ -65,7 +68,7 @@ export class SiteInstallation {
     if (taken.length > 0)
       throw new ConfigError(
         `nothing was changed, because these belong to another installation: ${taken.join(', ')}. ` +
-          'Move them away. To keep an existing cluster, see docs/guides/moving-from-etcd.md',
+          'Move them away. To keep an existing cluster, see docs/guides/moving-from-etcd.md or moving-from-k3s.md',
       );
     const programs = new Set(files.flatMap(({ text }) => text?.match(/(?<=^ExecStart=)\S+/m) ?? []));
     const missing = [...programs].filter(
@@ -89,6 +92,12 @@ export class SiteInstallation {
       await this.#save(SETTINGS, site);
       return files;
     }, true);
+  }
+
+  /** Ends a takeover. The settings come last, because "site apply" would complete the switch by them. */
+  async switchK3s(site: SiteSettings): Promise<void> {
+    await this.#update(() => Promise.resolve([k3sConfig(site)]), false);
+    await this.#save(SETTINGS, site);
   }
 
   /** Writes only certificates, so that a timer never changes how programs run. */

@@ -22,6 +22,9 @@ export const STATE_DIR = '/etc/edgestore/site';
 export const UNITS = '/etc/systemd/system';
 export const MANIFESTS = '/etc/kubernetes/manifests';
 export const TARGET = 'edgestore-site.target';
+export const K3S_CONFIG = '/etc/rancher/k3s/config.yaml.d/50-edgestore.yaml';
+export const K3S_DATA_DIR = '/var/lib/rancher/k3s';
+export const K3S_DB_DIR = `${K3S_DATA_DIR}/server/db`;
 const REPLICA = 'edgestore-replica.service';
 const RENEW = 'edgestore-renew.service';
 
@@ -137,6 +140,21 @@ function replicaPod(site: SiteSettings): object {
   return { ...whole, metadata: { ...whole.metadata, uid: hash.digest('hex').slice(0, 32) } };
 }
 
+/** Without a range of Service addresses: K3s derives the address of its DNS from it, for all servers. */
+export const k3sConfig = (site: SiteSettings): SiteFile =>
+  yaml(K3S_CONFIG, {
+    'datastore-endpoint': CLIENT_URL,
+    'datastore-cafile': `${STORE_PKI}/ca.crt`,
+    'datastore-certfile': `${STORE_PKI}/client.pem`,
+    'datastore-keyfile': `${STORE_PKI}/client.pem`,
+    'service-node-port-range': rangesOf(site).nodePorts,
+    // Its tunnels lead from an agent only to the server of its own site.
+    'egress-selector-mode': 'disabled',
+    'tls-san+': [site.address],
+    'kube-apiserver-arg+': tolerationArgs(site),
+    'kube-controller-manager-arg+': [EVICTION_ARG],
+  });
+
 const layouts: Record<SiteSettings['layout'], (site: SiteSettings) => SiteFile[]> = {
   systemd: (site) => [
     replicaService(site),
@@ -151,19 +169,7 @@ const layouts: Record<SiteSettings['layout'], (site: SiteSettings) => SiteFile[]
   k3s: (site) => [
     replicaService(site),
     unit('k3s.service.d/edgestore.conf', { Unit: [`Wants=${REPLICA}`, `After=${REPLICA}`] }),
-    // Without a range of Service addresses: K3s derives the address of its DNS from it, for all servers.
-    yaml('/etc/rancher/k3s/config.yaml.d/50-edgestore.yaml', {
-      'datastore-endpoint': CLIENT_URL,
-      'datastore-cafile': `${STORE_PKI}/ca.crt`,
-      'datastore-certfile': `${STORE_PKI}/client.pem`,
-      'datastore-keyfile': `${STORE_PKI}/client.pem`,
-      'service-node-port-range': rangesOf(site).nodePorts,
-      // Its tunnels lead from an agent only to the server of its own site.
-      'egress-selector-mode': 'disabled',
-      'tls-san+': [site.address],
-      'kube-apiserver-arg+': tolerationArgs(site),
-      'kube-controller-manager-arg+': [EVICTION_ARG],
-    }),
+    ...(site.isTakingOver === true ? [] : [k3sConfig(site)]),
   ],
 };
 

@@ -28,6 +28,8 @@ export interface SiteSettings extends SiteMember {
   readonly tolerationSeconds?: number;
   /** Whether it was given a hub. Its replica then has access to the apiserver. Guests inherit it. */
   readonly isInFleet?: boolean;
+  /** The replica does not have all data of K3s yet, so K3s must stay on SQLite. */
+  readonly isTakingOver?: boolean;
   /** Further flags of the replica. A guest gets those of the site that invites it. */
   readonly replicaFlags?: readonly string[];
   /** Whom a replica with an empty disk asks for the data. Without any, it creates the cluster. */
