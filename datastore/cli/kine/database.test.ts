@@ -1,6 +1,5 @@
 import { afterAll, expect, test } from '@jest/globals';
-import { appendFileSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -78,6 +77,8 @@ test.each<[string, (path: string) => void, string]>([
   ['a changed byte in the last frame', (path) => flipByte(`${path}-wal`, -1), '-wal is damaged'],
   ['a changed byte in the header of the log', (path) => flipByte(`${path}-wal`, 17), '-wal is damaged'],
   ['a log that is cut off', (path) => truncateSync(`${path}-wal`, 20_000), '-wal is damaged'],
+  ['a log that is cut off after a frame', (path) => truncateSync(`${path}-wal`, statSync(`${path}-wal`).size - 4_120), '-wal is damaged'],
+  ['a log that has been emptied', (path) => truncateSync(`${path}-wal`, 0), '-wal is damaged'],
   ['a missing log', (path) => rmSync(`${path}-wal`), '-wal is missing'],
   [
     'a file that is cut off',
@@ -113,6 +114,13 @@ test.each<[string, (path: string) => void, string]>([
   await expect(read(path)).rejects.toThrow(message);
 });
 
+test('damage in the log is also found without its index', async () => {
+  const path = database();
+  rmSync(`${path}-shm`);
+  flipByte(`${path}-wal`, -1);
+  await expect(read(path)).rejects.toThrow('-wal is damaged');
+});
+
 test('a write after the database was opened is noticed', () => {
   const path = database();
   const source = new KineDatabase(path);
@@ -120,6 +128,16 @@ test('a write after the database was opened is noticed', () => {
   appendFileSync(`${path}-wal`, 'more');
   expect(() => source.checkUnchanged()).toThrow('has changed while it was read');
   source.close();
+});
+
+test('a log that a checkpoint has emptied is no damage', async () => {
+  const path = database();
+  const open = new DatabaseSync(path);
+  open.exec('PRAGMA wal_checkpoint(TRUNCATE)');
+  const copy = join(folder, 'emptied.db');
+  for (const ending of ['', '-wal', '-shm']) writeFileSync(copy + ending, readFileSync(path + ending));
+  open.close();
+  expect((await read(copy)).keys).toEqual(PRESENT);
 });
 
 test('a database that is open is refused', async () => {

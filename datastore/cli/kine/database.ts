@@ -17,11 +17,11 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DatabaseSync } from 'node:sqlite';
+import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import type { KeyValue } from '../../api/generated/mvccpb/kv.ts';
 import { ConfigError } from '../../config/errors.ts';
 import { COMPACTION_KEYS, type KineSource, type KineState } from './source.ts';
-import { hasIgnoredWrites } from './write-ahead-log.ts';
+import { hasLostWrites } from './write-ahead-log.ts';
 
 export const COLUMNS = {
   id: 'INTEGER PRIMARY KEY AUTOINCREMENT',
@@ -63,6 +63,12 @@ interface Row {
 }
 
 const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+
+function withBigInts(database: DatabaseSync, sql: string): StatementSync {
+  const statement = database.prepare(sql);
+  statement.setReadBigInts(true);
+  return statement;
+}
 
 /** Whether a process has the database open: SQLite then holds POSIX locks, which Linux lists. */
 export function isInUse(path: string): boolean {
@@ -120,7 +126,7 @@ export class KineDatabase implements KineSource {
 
   state(): Promise<KineState> {
     const number = (sql: string): bigint =>
-      Object.values(this.#copy.prepare(sql, { readBigInts: true }).get()!)[0] as bigint;
+      Object.values(withBigInts(this.#copy, sql).get()!)[0] as bigint;
     return Promise.resolve({
       revision: number('SELECT max(id) FROM kine'),
       count: Number(number('SELECT count(*) FROM present')),
@@ -133,7 +139,7 @@ export class KineDatabase implements KineSource {
   }
 
   async *#keys(): AsyncGenerator<KeyValue, void> {
-    const statement = this.#copy.prepare(READ_KEYS, { readBigInts: true });
+    const statement = withBigInts(this.#copy, READ_KEYS);
     for (const { key, value, lease } of statement.iterate() as Iterable<unknown> as Iterable<Row>)
       yield {
         key: bufferOf(key),
@@ -168,10 +174,9 @@ export class KineDatabase implements KineSource {
   }
 
   #applyLog(copy: DatabaseSync): void {
-    const log = `${this.#path}-wal`;
     const validFrames = Number(copy.prepare('PRAGMA wal_checkpoint').get()!['log']);
     const pageBytes = Number(copy.prepare('PRAGMA page_size').get()!['page_size']);
-    if (existsSync(log) && hasIgnoredWrites(log, pageBytes, validFrames))
+    if (existsSync(`${this.#path}-wal`) && hasLostWrites(this.#path, pageBytes, validFrames))
       throw new ConfigError(
         `${this.name}-wal is damaged or incomplete, so the latest writes cannot be read. Use a backup, or ` +
           'start and stop kine once, which gives up those writes',
@@ -189,7 +194,7 @@ export class KineDatabase implements KineSource {
     if (columns.length === 0) throw unknown('it has no table "kine"');
     if (names !== Object.keys(COLUMNS).join(', ')) throw unknown(`its table has the columns ${names}`);
     if (copy.prepare('SELECT 1 FROM kine').get() === undefined) throw unknown('its table is empty');
-    const row = copy.prepare(FIND_UNKNOWN_ROW, { readBigInts: true }).get();
+    const row = withBigInts(copy, FIND_UNKNOWN_ROW).get();
     if (row !== undefined) throw unknown(`kine would not write the row with the id ${row['id']}`);
   }
 

@@ -1,38 +1,52 @@
 /**
  * SQLite reads a write-ahead log up to the first frame with a wrong checksum, and silently ignores the rest.
- * This finds out whether the rest has transactions. The format: https://sqlite.org/fileformat2.html#walformat
+ * This finds out whether transactions are lost that way. The formats: https://sqlite.org/walformat.html
  */
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 
-const HEADER_BYTES = 32;
-const FRAME_HEADER_BYTES = 24;
-const SALT = { inHeader: 16, inFrame: 8, bytes: 8 };
-/** Not 0 in the last frame of a transaction. */
-const COMMIT_OFFSET = 4;
+/** Sizes and offsets in the header of the log, in that of a frame, and in that of the log's index. */
+const LOG = { bytes: 32, salt: 16 };
+const FRAME = { bytes: 24, commit: 4, salt: 8 };
+const INDEX = { bytes: 100, frames: 16, salt: 32, checkpointedFrames: 96 };
 
-/** @param validFrames how many frames SQLite has accepted */
-export function hasIgnoredWrites(path: string, pageBytes: number, validFrames: number): boolean {
+/** Zeros follow the end of the file. */
+function read(path: string, position: number, bytes: number): Buffer {
+  const buffer = Buffer.alloc(bytes);
   const file = openSync(path, 'r');
   try {
-    const read = (position: number, bytes: number): Buffer => {
-      const buffer = Buffer.alloc(bytes);
-      readSync(file, buffer, 0, bytes, position);
-      return buffer;
-    };
-    const { size } = fstatSync(file);
-    // The header itself may be damaged, so its salt says nothing.
-    if (validFrames <= 0) return size !== 0 && size !== HEADER_BYTES;
-    const salt = read(SALT.inHeader, SALT.bytes);
-    const frameBytes = FRAME_HEADER_BYTES + pageBytes;
-    if ((size - HEADER_BYTES) % frameBytes !== 0) return true;
-    for (let at = HEADER_BYTES + validFrames * frameBytes; at < size; at += frameBytes) {
-      const frame = read(at, FRAME_HEADER_BYTES);
-      // Frames with another salt are left from before a checkpoint.
-      const isCurrent = frame.subarray(SALT.inFrame, SALT.inFrame + SALT.bytes).equals(salt);
-      if (isCurrent && frame.readUInt32BE(COMMIT_OFFSET) !== 0) return true;
-    }
-    return false;
+    readSync(file, buffer, 0, bytes, position);
   } finally {
     closeSync(file);
   }
+  return buffer;
+}
+
+/** The salt changes whenever the log begins anew. */
+const saltAt = (header: Buffer, at: number): bigint => header.readBigUInt64BE(at);
+
+/**
+ * @param database has a log beside it
+ * @param validFrames how many frames SQLite has accepted
+ */
+export function hasLostWrites(database: string, pageBytes: number, validFrames: number): boolean {
+  const log = `${database}-wal`;
+  const { size } = statSync(log);
+  const salt = saltAt(read(log, 0, LOG.bytes), LOG.salt);
+  if (existsSync(`${database}-shm`)) {
+    // It has the byte order of the machine.
+    const index = read(`${database}-shm`, 0, INDEX.bytes);
+    const readable = Math.max(validFrames, index.readUInt32LE(INDEX.checkpointedFrames));
+    const isOfThisLog = size < LOG.bytes || saltAt(index, INDEX.salt) === salt;
+    if (isOfThisLog && index.readUInt32LE(INDEX.frames) > readable) return true;
+  }
+  // The header itself may be damaged, so its salt says nothing.
+  if (validFrames <= 0) return size !== 0 && size !== LOG.bytes;
+  const frameBytes = FRAME.bytes + pageBytes;
+  if ((size - LOG.bytes) % frameBytes !== 0) return true;
+  for (let at = LOG.bytes + validFrames * frameBytes; at < size; at += frameBytes) {
+    const frame = read(log, at, FRAME.bytes);
+    const endsTransaction = frame.readUInt32BE(FRAME.commit) !== 0;
+    if (endsTransaction && saltAt(frame, FRAME.salt) === salt) return true;
+  }
+  return false;
 }
