@@ -28,8 +28,11 @@ import {
 } from './target.ts';
 
 const flags = {
-  from: { type: 'string', 
- value: 'SOURCE', help: 'The store to copy: HOST:PORT, unix://PATH, or the file state.db of a stopped kine.' },
+  from: {
+    type: 'string',
+    value: 'SOURCE',
+    help: 'The store to copy: HOST:PORT, unix://PATH, or the file state.db of a stopped kine.',
+  },
   'from-cacert': { type: 'string', value: 'FILE', help: 'CA certificate that verifies that store.' },
   'from-cert': { type: 'string', value: 'FILE', help: 'Client certificate for that store.' },
   'from-key': { type: 'string', value: 'FILE', help: 'Key of that client certificate.' },
@@ -141,7 +144,8 @@ function sourceEndpoint(from: string, tlsByDefault: boolean): Endpoint | null {
     if (tlsByDefault) throw new ConfigError('--from-cacert and --from-cert are not for a Unix socket');
     return { address: `unix:${resolve(path)}`, tls: false };
   }
-  if (socket !== undefined) throw new ConfigError(`there is no socket ${resolve(path)}: is the store running?`);
+  if (socket !== undefined)
+    throw new ConfigError(`there is no socket ${resolve(path)}: is the store running?`);
   if (found?.isFile() === true) return null;
   throw new ConfigError(`--from must be HOST:PORT, unix://PATH or a file, and there is no file "${from}"`);
 }

@@ -76,7 +76,12 @@ async function installK3s(machine: Machine, token = ''): Promise<void> {
 async function deploy(machine: Machine, name: string): Promise<void> {
   await eventually(machine, `create deployment ${name} --image registry.example/web:1 --replicas 3`);
   await kubectl(machine, `create secret generic ${name} --from-file=key=<(head -c 900 /dev/urandom)`);
-  await create(machine, { apiVersion: 'shop.example/v1', kind: 'Till', metadata: { name }, spec: { open: true } });
+  await create(machine, {
+    apiVersion: 'shop.example/v1',
+    kind: 'Till',
+    metadata: { name },
+    spec: { open: true },
+  });
   await kubectl(machine, `expose deployment ${name} --port 80 --type NodePort`);
   await eventually(machine, `wait deployment/${name} --for jsonpath='{.status.availableReplicas}'=3`);
 }
@@ -85,7 +90,9 @@ async function createShop(machine: Machine): Promise<void> {
   await installK3s(machine);
   await machine.write('/etc/kwok.yaml', kwokCellConfig('a', 40));
   await create(machine, cellNode('a', 0));
-  await machine.mustRun('kwok --kubeconfig /etc/rancher/k3s/k3s.yaml --config /etc/kwok.yaml >/var/log/kwok.log 2>&1 &');
+  await machine.mustRun(
+    'kwok --kubeconfig /etc/rancher/k3s/k3s.yaml --config /etc/kwok.yaml >/var/log/kwok.log 2>&1 &',
+  );
   await kubectl(machine, 'create namespace shop');
   await create(machine, TILLS);
   await eventually(machine, 'wait crd/tills.shop.example --for condition=Established');
@@ -122,12 +129,18 @@ await step('docs/guides/moving-from-k3s.md', async () => {
     await deploy(machine, name);
     const { objects } = await stateOf(machine);
     for (const kind of ['Pod', 'Secret', 'Till', 'Event', 'StatefulSet'])
-      assert.ok([...before.objects.values()].some((item) => item.kind === kind), `there is no ${kind}`);
+      assert.ok(
+        [...before.objects.values()].some((item) => item.kind === kind),
+        `there is no ${kind}`,
+      );
     for (const [id, object] of before.objects)
       // The apiserver repeats this Event for the node ports outside of its share.
       if (object.reason !== 'PortOutOfRange') assert.deepEqual(objects.get(id), object, id);
     const added = [...objects.keys()].filter((id) => !before.objects.has(id) && id.startsWith('Pod/'));
-    assert.deepEqual(added.filter((id) => !id.startsWith('Pod/later-')), []);
+    assert.deepEqual(
+      added.filter((id) => !id.startsWith('Pod/later-')),
+      [],
+    );
     compared.push(before.objects.size);
   }
 
@@ -163,7 +176,9 @@ await step('docs/guides/moving-from-k3s.md', async () => {
     return `${blocks} blocks; equal objects at each stage: ${compared.join(', ')}`;
   } catch (error) {
     for (const machine of [a, b])
-      console.log((await machine.run('tail -n 15 /var/log/{k3s,edgestore-replica}.log | cut -c 1-300', 60)).text);
+      console.log(
+        (await machine.run('tail -n 15 /var/log/{k3s,edgestore-replica}.log | cut -c 1-300', 60)).text,
+      );
     throw error;
   } finally {
     await a.stop();

@@ -66,7 +66,9 @@ class Bench extends AsyncDisposableStack {
 }
 
 const edgestore = (...args: string[]): ReturnType<typeof run> =>
-  run(process.execPath, [...flagsOf('edgestore'), REPORT_MEMORY, edgestoreMain(), ...args], { timeoutMs: 300_000 });
+  run(process.execPath, [...flagsOf('edgestore'), REPORT_MEMORY, edgestoreMain(), ...args], {
+    timeoutMs: 300_000,
+  });
 
 async function succeed(...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await edgestore(...args);
@@ -116,7 +118,12 @@ async function contents(replica: StoreClient): Promise<Map<string, string>> {
 }
 
 const digests = (dir: string): string[] =>
-  readdirSync(dir).map((name) => `${name} ${createHash('sha256').update(readFileSync(`${dir}/${name}`)).digest('hex')}`);
+  readdirSync(dir).map(
+    (name) =>
+      `${name} ${createHash('sha256')
+        .update(readFileSync(`${dir}/${name}`))
+        .digest('hex')}`,
+  );
 
 await step('a running kine, at a Unix socket, with an old database', async () => {
   await using bench = new Bench();
@@ -126,7 +133,10 @@ await step('a running kine, at a Unix socket, with an old database', async () =>
   const expected = await fill(kine.client);
   const command = ['import', '--endpoint', replica.address, '--from'];
   await succeed(...command, from, '--prefix', '/');
-  assert.deepEqual(await contents(replica.client), new Map([...expected].filter(([key]) => key.startsWith('/'))));
+  assert.deepEqual(
+    await contents(replica.client),
+    new Map([...expected].filter(([key]) => key.startsWith('/'))),
+  );
 
   await write(kine.client, '/registry/configmaps/default/c3', null);
   expected.delete('/registry/configmaps/default/c3');
@@ -158,7 +168,11 @@ await step('the database of a killed kine, back into kine, and from there again'
   const { client } = await bench.kine(from);
   const [exported] = (await client.range({ key: brief })).kvs;
   assert.ok(exported!.mod_revision > revision);
-  await until('kine lets the key expire', 60, async () => (await client.range({ key: brief })).kvs.length === 0);
+  await until(
+    'kine lets the key expire',
+    60,
+    async () => (await client.range({ key: brief })).kvs.length === 0,
+  );
   await write(client, '/registry/configmaps/default/c1', 'third');
   expected.set('/registry/configmaps/default/c1', 'third 0');
 
@@ -186,7 +200,8 @@ for (const source of ['state.db', 'a running kine'])
     const startMs = performance.now();
     const printed = await succeed('import', '--endpoint', replica.address, '--from', from);
     const seconds = Math.round((performance.now() - startMs) / 1_000);
-    const mibOf = (pattern: RegExp, text: string): number => Math.round(Number(pattern.exec(text)![1]) / 1_024);
+    const mibOf = (pattern: RegExp, text: string): number =>
+      Math.round(Number(pattern.exec(text)![1]) / 1_024);
     const commandMib = mibOf(/^peak (\d+)/m, printed);
     const replicaMib = mibOf(/VmHWM:\s*(\d+)/, readFileSync(`/proc/${replica.pid}/status`, 'utf8'));
     const figures = `${seconds} s; the command took ${commandMib} MiB, and the replica ${replicaMib} MiB`;

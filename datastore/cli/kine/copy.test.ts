@@ -34,7 +34,11 @@ const importRows = (rows: readonly KineRow[], ...flags: string[]): Promise<strin
   run(importKeys, '--from', killedKine(newPath(), rows), ...flags);
 
 test('keys, values and times to live survive an import and an export, and revisions grow', async () => {
-  const rows = Array.from({ length: 40 }, (_, i) => ({ name: `/k/${i + 10}`, value: `v${i}`, lease: (i % 3) * 600 }));
+  const rows = Array.from({ length: 40 }, (_, i) => ({
+    name: `/k/${i + 10}`,
+    value: `v${i}`,
+    lease: (i % 3) * 600,
+  }));
   expect(await importRows(rows)).toContain('40 keys are equal at revision 41');
   expect(await post(replica, 'lease/timetolive', { ID: 1_200 })).toMatchObject({ grantedTTL: '1200' });
   await expect(importRows(rows)).rejects.toThrow('has keys already');
@@ -53,7 +57,14 @@ test('keys, values and times to live survive an import and an export, and revisi
 
 test('--resume with --prefix deletes only the keys with that prefix that kine does not have', async () => {
   for (const key of ['/r/gone', '/other']) await put(replica, key, 'mine');
-  await importRows([{ name: '/r/new', value: 'x' }, { name: '/s', value: 'x' }], '--resume', '--prefix=/r/');
+  await importRows(
+    [
+      { name: '/r/new', value: 'x' },
+      { name: '/s', value: 'x' },
+    ],
+    '--resume',
+    '--prefix=/r/',
+  );
   const values = await Promise.all(['/r/gone', '/r/new', '/other', '/s'].map((key) => get(replica, key)));
   expect(values).toEqual([undefined, 'x', 'mine', undefined]);
 });
@@ -107,7 +118,10 @@ describe('site init on a K3s server', () => {
     [{ '/etc/systemd/system/k3s.service.env': "K3S_DATASTORE_ENDPOINT='mysql://'" }, 'another datastore'],
     [{ '/etc/rancher/k3s/config.yaml': 'data-dir: /k3s', '/k3s/server/db/state.db': '' }, '/k3s/server/db'],
     [
-      { '/etc/systemd/system/k3s.service': "server \\\n\t'-d' \\\n\t'/k3s' \\\n", '/k3s/server/db/state.db': '' },
+      {
+        '/etc/systemd/system/k3s.service': "server \\\n\t'-d' \\\n\t'/k3s' \\\n",
+        '/k3s/server/db/state.db': '',
+      },
       '/k3s/server/db',
     ],
     [{ [K3S_CONFIG]: 'mine' }, 'another installation'],
@@ -121,7 +135,9 @@ describe('site init on a K3s server', () => {
     const root = server();
     const installation = new SiteInstallation(root, false, () => {});
     const takeOver = (settings: ReturnType<SiteInstallation['settings']>, endpoint: string): Promise<void> =>
-      takeOverK3s(installation, settings, installation.keys(), async () => targetFrom({ endpoint, timeout: '30' }, {}));
+      takeOverK3s(installation, settings, installation.keys(), async () =>
+        targetFrom({ endpoint, timeout: '30' }, {}),
+      );
     // A command that has ended before its replica has started.
     await init(join(root, 'fresh'));
     const fresh = new SiteInstallation(join(root, 'fresh'), false, () => {});

@@ -1,5 +1,15 @@
 import { afterAll, expect, test } from '@jest/globals';
-import { appendFileSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -77,7 +87,11 @@ test.each<[string, (path: string) => void, string]>([
   ['a changed byte in the last frame', (path) => flipByte(`${path}-wal`, -1), '-wal is damaged'],
   ['a changed byte in the header of the log', (path) => flipByte(`${path}-wal`, 17), '-wal is damaged'],
   ['a log that is cut off', (path) => truncateSync(`${path}-wal`, 20_000), '-wal is damaged'],
-  ['a log that is cut off after a frame', (path) => truncateSync(`${path}-wal`, statSync(`${path}-wal`).size - 4_120), '-wal is damaged'],
+  [
+    'a log that is cut off after a frame',
+    (path) => truncateSync(`${path}-wal`, statSync(`${path}-wal`).size - 4_120),
+    '-wal is damaged',
+  ],
   ['a log that has been emptied', (path) => truncateSync(`${path}-wal`, 0), '-wal is damaged'],
   ['a missing log', (path) => rmSync(`${path}-wal`), '-wal is missing'],
   [

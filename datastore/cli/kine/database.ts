@@ -125,8 +125,7 @@ export class KineDatabase implements KineSource {
   }
 
   state(): Promise<KineState> {
-    const number = (sql: string): bigint =>
-      Object.values(withBigInts(this.#copy, sql).get()!)[0] as bigint;
+    const number = (sql: string): bigint => Object.values(withBigInts(this.#copy, sql).get()!)[0] as bigint;
     return Promise.resolve({
       revision: number('SELECT max(id) FROM kine'),
       count: Number(number('SELECT count(*) FROM present')),

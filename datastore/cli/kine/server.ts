@@ -84,7 +84,7 @@ export class KineServer implements KineSource {
     }
     let size = PAGE_KEYS_MIN;
     for await (const names of this.#pages({ ...ALL_TEXT, revision, keys_only: true }, () => NAMES_PER_PAGE))
-      for (let at = 0; at < names.length; ) {
+      for (let at = 0; at < names.length;) {
         const part = names.slice(at, (at += size));
         // A copy, because the key would keep its whole response in memory.
         const key = Buffer.from(part[0]!.key);
@@ -102,7 +102,7 @@ export class KineServer implements KineSource {
     sizeAfter: (kvs: readonly KeyValue[]) => number,
   ): AsyncGenerator<KeyValue[], void> {
     let last: Buffer | null = null;
-    for (let size = sizeAfter([]); ; ) {
+    for (let size = sizeAfter([]); ;) {
       const key: Buffer = last ?? request.key;
       const { kvs, more } = await this.#store.range({ ...request, key, limit: BigInt(size) });
       const page = kvs.filter((kv) => !isCompactionKey(kv.key) && last?.equals(kv.key) !== true);

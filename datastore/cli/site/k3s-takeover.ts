@@ -23,7 +23,10 @@ const SETTINGS_FILES = [
   `${UNITS}/k3s.service`,
   `${UNITS}/k3s.service.env`,
 ];
-const SETTINGS_DIRS = { '/etc/rancher/k3s/config.yaml.d': /\.ya?ml$/i, [`${UNITS}/k3s.service.d`]: /\.conf$/ };
+const SETTINGS_DIRS = {
+  '/etc/rancher/k3s/config.yaml.d': /\.ya?ml$/i,
+  [`${UNITS}/k3s.service.d`]: /\.conf$/,
+};
 const IMPORT_TIMEOUT_MS = 30_000;
 
 /** The files with settings of K3s that are not ours, without their comments. */
@@ -52,7 +55,8 @@ export function hasK3sOnSqlite(root: string): boolean {
   if (existsSync(join(root, K3S_DB_DIR, 'etcd/member/wal')))
     throw refusal(`K3s has an embedded etcd in ${K3S_DB_DIR}/etcd, and only SQLite can be taken over`);
   for (const { path, text } of k3sSettings(root)) {
-    if (hasRun && /datastore[-_]endpoint/i.test(text)) throw refusal(`${path} gives K3s another datastore-endpoint`);
+    if (hasRun && /datastore[-_]endpoint/i.test(text))
+      throw refusal(`${path} gives K3s another datastore-endpoint`);
     // The install script puts each word of the command into quotes, on a line of its own.
     const dataDir = /(?:data[-_]dir|['\s]-d)['"=:\s\\]+(\/[^'"\s]*)/i.exec(text)?.[1];
     const db = join(dataDir ?? K3S_DATA_DIR, 'server/db');
@@ -114,7 +118,11 @@ export async function takeOverK3s(
   print('K3s now uses the replica. Start it with "systemctl start k3s".');
 }
 
-async function copy(source: KineDatabase, awaitReplica: () => Promise<AdminTarget>, print: Print): Promise<void> {
+async function copy(
+  source: KineDatabase,
+  awaitReplica: () => Promise<AdminTarget>,
+  print: Print,
+): Promise<void> {
   const replica = await awaitReplica();
   const target = new StoreClient(replica.endpoint, replica.credentials);
   const raiseRevision = (): Promise<unknown> =>
