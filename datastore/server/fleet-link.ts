@@ -7,9 +7,21 @@ import type { Service } from '../base/service.ts';
 import { CREDENTIALS_KEY } from '../fleet/link/keys.ts';
 import type { ReplicaLink, ReplicaLinkStatus } from '../fleet/link/replica-link.ts';
 import { logName } from '../replication/types.ts';
+import type { Store } from '../store/store.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 
 type LinkParts = Pick<ReplicaParts, 'settings' | 'host' | 'log' | 'store' | 'replication' | 'serving'>;
+
+/**
+ * A carrier waits for the open round of any other, so the name must stand for one history that loses no write.
+ * That is a disk with its log, or a generation of a quorum group, whose next primary then goes on at once.
+ */
+function carrierName({ self, replica, history, entries }: Store): string {
+  const [name, suffix] = entries.isUsed
+    ? [history.state!.name, `g${history.state!.generation!.toString(16)}`]
+    : [self.name, logName(replica.log)];
+  return `${name.replace(/[^\w-]/g, '-').slice(0, 40)}-${suffix}`;
+}
 
 export class FleetLink implements Service {
   readonly #parts: LinkParts;
@@ -66,8 +78,7 @@ export class FleetLink implements Service {
     const site = {
       kv: storeKv(store),
       prefix: settings.mergePrefix,
-      // Another disk has another log.
-      replica: `${store.self.name.replace(/[^\w-]/g, '-').slice(0, 40)}-${logName(store.replica.log)}`,
+      replica: carrierName(store),
       clock: host.clock,
       random: host.random,
       log,

@@ -16,7 +16,7 @@ import { CARRIER_KEY } from './keys.ts';
 const LOOK_MS = 1_000;
 /** A replica that cannot use the apiserver lets the others go first, and offers them the link again later. */
 const WITHOUT_APISERVER = { waitMs: 10_000, carryMs: 60_000 };
-/** How long a replica that stops waits for its last round. */
+/** How long a replica that stops waits for its last round, and then for telling the others. */
 const CLOSING_MS = 2_000;
 const NO_KUBECONFIG =
   "without --fleet-kubeconfig, the site's validation, admission and encryption do not apply to what the hub sends";
@@ -77,16 +77,20 @@ export class ReplicaLink {
     this.#keepAnnouncing();
   }
 
-  /** Resolves when the other replicas have been told. */
+  /** Resolves when the other replicas have been told, or that takes too long, as it can without a quorum. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#link.stop();
     this.#options.apiserver?.stop();
+    await this.#waitBriefly(this.#link.closed());
+    await this.#waitBriefly(this.#announce());
+  }
+
+  async #waitBriefly(step: Promise<void>): Promise<void> {
     const { promise: timeout, resolve } = Promise.withResolvers<void>();
     const timer = this.#options.clock.after(CLOSING_MS, resolve);
-    await Promise.race([this.#link.closed(), timeout]);
+    await Promise.race([step, timeout]);
     timer.cancel();
-    return this.#announce();
   }
 
   #isUnfit(): boolean {
