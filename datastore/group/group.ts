@@ -37,6 +37,7 @@ import { Roster } from './roster.ts';
 import { Router } from './router.ts';
 import type { GroupRole, GroupStatus } from './status.ts';
 import { termCounter } from './terms.ts';
+import { VoterPublisher } from './voter-publisher.ts';
 import { WatchGate } from './watch-gate.ts';
 import { Wishes, type WishSettings } from './wishes.ts';
 
@@ -64,6 +65,7 @@ export class Group implements Service {
   #election: Election | QuorumElection;
   readonly #disk: DiskWatch;
   readonly #splits: SplitRecorder;
+  readonly #publisher: VoterPublisher;
   readonly #opened = Promise.withResolvers<void>();
   #state: 'forming' | 'running' | 'stopped' = 'forming';
   #isLeaving = false;
@@ -123,6 +125,7 @@ export class Group implements Service {
     });
     this.#disk = new DiskWatch(store.disk);
     this.#splits = new SplitRecorder(this.#parts, settings.group);
+    this.#publisher = new VoterPublisher(this.#parts);
     // Messages for an earlier process may still be on their way, so numbers do not begin at 0.
     this.#sessions = host.random.uint32();
     this.router = new Router(this.#parts, this, host.random.uint32() >>> 3);
@@ -518,6 +521,7 @@ export class Group implements Service {
     }
     const isOpen = this.primary?.isOpen === true;
     if (isOpen) store.source.resumeHeal();
+    if (isOpen) this.#publisher.update();
     const serves = isOpen || (this.#splits.isRecording && this.primary !== null);
     // With `--write-acks` above 1, a member that is alone answers nothing.
     const mayAnswer = !needsSecond || roster.inReach.length > 0;
@@ -556,7 +560,8 @@ export class Group implements Service {
     const { store, roster, clock, links, mesh, wishes } = this.#parts;
     // While a member of a quorum group is in reach, this replica waits until it can join that, or the other way.
     const others = roster.heard.filter(({ isQuorum }) => !isQuorum);
-    const hasHeardAll = others.length === roster.inReach.length && (!wishes.isFounding || roster.haveAllMet);
+    const lacksFounders = wishes.isFounding && (!roster.haveAllMet || roster.evictedQuorum.length > 0);
+    const hasHeardAll = others.length === roster.inReach.length && !lacksFounders;
     const { term, pull, needsRound } = election.step({
       nowMs: clock.monotonicMs(),
       own: this.#standing,

@@ -57,6 +57,7 @@ export class KindChange {
     const { store, roster, wishes, clock } = this.#parts;
     const other = store.entries.isUsed ? 'continue' : 'stop';
     if (wishes.withoutQuorum !== other || clock.monotonicMs() < this.#retryMs) return false;
+    if (wishes.isFounding && roster.evictedQuorum.length > 0) return false;
     const isReady = (standing: Standing | null): boolean =>
       standing?.role === 'follower' &&
       standing.withoutQuorum === other &&
@@ -109,8 +110,10 @@ export class KindChange {
     const { wishes, roster, store } = this.#parts;
     if (!wishes.isFounding || heard.some(({ isQuorum }) => isQuorum)) return;
     const haveAllMet = roster.haveAllMet;
-    if (heard.some(({ isFounding, historyTerm }) => !isFounding && (historyTerm > 0 || haveAllMet)))
-      store.history.save({ isFounding: false });
+    // A member that still copies the store's data does not know yet which kind its group had.
+    const isMerging = ({ isFounding, historyTerm, role }: Heard): boolean =>
+      !isFounding && (historyTerm > 0 || (haveAllMet && role !== 'forming'));
+    if (heard.some(isMerging)) store.history.save({ isFounding: false });
   }
 
   #nextNumber(): number {

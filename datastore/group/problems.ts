@@ -41,6 +41,9 @@ export function quorumProblem(parts: GroupParts, view: QuorumView): string | nul
   const names = silent.map((member) => member.name).join(', ');
   if (wishes.isFounding && names !== '')
     return `a new quorum group needs all its members once, and this one waits for ${names}`;
+  const evicted = wishes.isFounding ? roster.evictedQuorum.join(', ') : '';
+  if (evicted !== '')
+    return `the evicted voters ${evicted} may have newer writes, and have not returned. Start or reconnect them, ${remedy}`;
   if (!store.entries.isUsed || view.reachesQuorum || roster.inReach.some(({ standing }) => standing === null))
     return null;
   return `${majorityProblem(parts, view)}. Start or reconnect them, ${remedy}`;

@@ -64,6 +64,22 @@ export class Roster {
     );
   }
 
+  /**
+   * The names of the evicted voters, if they are a quorum; otherwise none. They may not know of their eviction, and
+   * go on acknowledging writes. So the group must not be founded again before some of them have returned.
+   */
+  get evictedQuorum(): string[] {
+    const { members, publishedVoters } = this.#store;
+    const voters = publishedVoters.of(this.#group);
+    const evicted = members.evicted().filter(({ slot }) => voters.includes(slot));
+    return isMajority(evicted.length, voters.length) ? evicted.map(({ name }) => name) : [];
+  }
+
+  /** Whether the store knows the group as a quorum group, even if this replica has none of its entries. */
+  get hasPublishedVoters(): boolean {
+    return this.#store.publishedVoters.of(this.#group).length > 0;
+  }
+
   /** Whether the store has a member that is not in the group. */
   get hasOutsider(): boolean {
     return [...this.#others.values()].some(({ slot, isInGroup }) => !(isInGroup ?? !this.#isElsewhere(slot)));

@@ -32,15 +32,21 @@ export class Wishes {
   get withoutQuorum(): Standing['withoutQuorum'] {
     const { withoutQuorum, writeAcks } = this.#settings;
     if (withoutQuorum !== '') return withoutQuorum;
+    if (this.isFounding) return 'stop';
     const isNew = this.#history.state?.hasBegunWithAcks === true;
     return writeAcks > 1 && (isNew || isMajority(writeAcks, this.#roster.fellows.length + 1))
       ? 'stop'
       : 'as it is';
   }
 
-  /** Whether the member serves nothing before its group has a quorum, because it has never been in a group. */
+  /**
+   * Whether the member serves nothing before its group has a quorum, because it has never been in a group. Without
+   * the flag, an evicted group keeps its kind in this way.
+   */
   get isFounding(): boolean {
     const { state } = this.#history;
-    return this.#settings.withoutQuorum === 'stop' && (state === null || state.isFounding === true);
+    if (state !== null && state.isFounding !== true) return false;
+    const { withoutQuorum } = this.#settings;
+    return withoutQuorum === '' ? this.#roster.hasPublishedVoters : withoutQuorum === 'stop';
   }
 }

@@ -61,7 +61,7 @@ export interface AbsencePorts {
   logOf(slot: number): LogId | null;
   awayMs(slot: number): number;
   holds(slot: number, stamp: Stamp): boolean;
-  lacksWritesOf(slot: number): boolean;
+  lacksWritesOf(slot: number, reporter: number): boolean;
 }
 
 const stampOf = ({ log, lamport }: Stamp): Stamp => ({ log, lamport });
@@ -242,15 +242,21 @@ export class Absences {
    * is back: their writes take time to arrive, and their leaders to step down.
    */
   apart(): number[] {
+    return this.#ports.peers().filter((slot) => this.#isAway(slot) || this.isReturning(slot, [slot]));
+  }
+
+  /**
+   * Whether writes that a member has made without this side are on their way, or have arrived a moment ago.
+   * @param reporters the members that may hold such writes
+   */
+  isReturning(slot: number, reporters: readonly number[]): boolean {
     const ports = this.#ports;
-    return ports.peers().filter((slot) => {
-      if (this.#isAway(slot)) return true;
-      const absence = this.#bySlot.get(slot);
-      if (absence === undefined) return false;
-      // Only a report that includes what the member missed is new enough to list all its writes.
-      const isExchanged = ports.holds(slot, absence.missed) && !ports.lacksWritesOf(slot);
-      return !isExchanged || ports.clock.monotonicMs() < absence.settledAtMs;
-    });
+    const absence = this.#bySlot.get(slot);
+    if (absence === undefined) return false;
+    if (ports.clock.monotonicMs() < absence.settledAtMs) return true;
+    // Only a report that includes what the member missed is new enough to list all its writes.
+    if (!this.#isAway(slot) && !ports.holds(slot, absence.missed)) return true;
+    return reporters.some((reporter) => !this.#isAway(reporter) && ports.lacksWritesOf(slot, reporter));
   }
 
   /** The slots of the members that are out of reach now. */

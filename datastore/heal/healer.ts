@@ -32,6 +32,7 @@ import { endedPodsRule } from './ended-pods.ts';
 import { endpointSliceRule, endpointsRule } from './endpoints.ts';
 import { daemonSetRule, generationRule } from './generations.ts';
 import { HomePods } from './home-pods.ts';
+import type { QuorumPorts } from './identities.ts';
 import { jobRules, JOBS } from './jobs.ts';
 import { Namesakes } from './namesakes.ts';
 import { heartbeatOf, NODE_LEASES, nodeRule, NODES, renewalsIn } from './nodes.ts';
@@ -48,7 +49,7 @@ const REPLAYED_FIRST = [NODES, CRON_JOBS, JOBS, PODS];
 /** No rule looks at their conflicts, and they have the most. */
 const HEARTBEATS = /^(leases|events)\//;
 
-export interface HealerPorts {
+export interface HealerPorts extends QuorumPorts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly keyspace: Keyspace;
@@ -65,8 +66,8 @@ export interface HealerPorts {
   readonly awayMs: (slot: number) => number;
   /** Whether a member has reported that it holds a write. */
   readonly holds: (slot: number, stamp: Stamp) => boolean;
-  /** Whether a member has reported writes of its own that have not arrived here. */
-  readonly lacksWritesOf: (slot: number) => boolean;
+  /** Whether a member has reported writes of the member in a slot that have not arrived here. */
+  readonly lacksWritesOf: (slot: number, reporter: number) => boolean;
   /** Calls a function when no change of a peer is partly applied. */
   readonly betweenChanges: (run: () => void) => Promise<void>;
   readonly mayWrite: () => boolean;
@@ -137,6 +138,7 @@ export class Healer implements Service {
       clock,
       objects,
       absences,
+      quorums: ports,
       leader,
       namesakes,
       volumes,
@@ -174,12 +176,18 @@ export class Healer implements Service {
   /**
    * For a replica that was evicted, and has joined again with an empty disk: nothing that the others have
    * decided has passed the rules. So before it serves, each difference from its old disk counts as such a change.
+   *
+   * Each member of an evicted quorum group does this by itself, and the group serves only afterwards. A member
+   * whose disk was behind leaves to the others what they know better.
    * @param old what its clients saw last
+   * @param fellows the slots of the other members, if its quorum group was evicted
    */
-  async returned(old: Keyspace, pause: Pause): Promise<void> {
+  async returned(old: Keyspace, fellows: readonly number[], pause: Pause): Promise<void> {
     const { peers, logOf, betweenChanges } = this.#ports;
-    const before = new StoredObjects({ ...this.#ports, keyspace: old });
+    const isOwn = (slot: number): boolean => slot === this.#ports.slot || fellows.includes(slot);
+    const before = new StoredObjects({ ...this.#ports, keyspace: old, isOwn });
     const records = peers()
+      .filter((slot) => !isOwn(slot))
       .flatMap((slot) => logOf(slot) ?? [])
       .map((log) => ({ log, context: () => new Map<LogId, number>() }));
     // Since this store was opened, no kubelet could renew anything here. One may have moved to another replica.
@@ -189,7 +197,9 @@ export class Healer implements Service {
         () => heartbeatOf(this.#objects.get(NODE_LEASES + node)).renewTime <= renewTime,
       ),
     );
-    if (renewals.length === 0 || records.length === 0) return;
+    // A dead node has the same Lease on every disk, so it does not show that this one is up to date.
+    const isCurrent = renewals.some(({ validMs }) => fellows.length === 0 || validMs > 0);
+    if (!isCurrent || records.length === 0) return;
     for (const renewal of renewals) this.#absences.renewedEarlier(renewal);
     const paths = [...REPLAYED_FIRST, ''].flatMap((resource) =>
       before.list(resource).concat(this.#objects.list(resource)),
@@ -198,6 +208,8 @@ export class Healer implements Service {
       await pause();
       await betweenChanges(() => {
         for (const record of records) this.#absences.received(record);
+        const writer = this.#objects.hasConflict(path) ? null : this.#objects.stampOf(path);
+        if (writer !== null && fellows.includes(slotOf(writer.log))) return;
         this.#guarded(path, () => this.#replay(path, records[0]!, before));
       });
     }

@@ -9,7 +9,7 @@ import type { Clock } from '../host/host.ts';
 import { decode } from '../merge/codec/codec.ts';
 import type { Absences } from './absences.ts';
 import type { DeposedLeader } from './deposed-leader.ts';
-import { refusalOfBinding } from './identities.ts';
+import { refusalOfBinding, type QuorumPorts } from './identities.ts';
 import { verdictOnJobPod } from './jobs.ts';
 import type { Namesakes } from './namesakes.ts';
 import { PodDeletions } from './pod-deletions.ts';
@@ -30,6 +30,7 @@ export interface ReconnectionParts {
   readonly clock: Clock;
   readonly objects: Objects;
   readonly absences: Absences;
+  readonly quorums: QuorumPorts;
   readonly leader: DeposedLeader;
   readonly namesakes: Namesakes;
   readonly volumes: EndangeredVolumes;
@@ -74,16 +75,14 @@ export class Reconnection {
 
   /** The error for a client's write; null for nearly all. @param value null for a deletion */
   refusalOf(path: string, value: Uint8Array | null): EtcdError | null {
-    const { clock, absences, objects } = this.#parts;
+    const { clock } = this.#parts;
     const verdict = this.#verdictOn(path, value);
     if (verdict === 'wait') {
       const pause = new Promise<void>((resolve) => clock.after(limits.heal_look_ms, resolve));
       return new EtcdError(Code.UNAVAILABLE, REPEATED_BY_CLIENT, pause);
     }
     if (verdict !== null) return errUnavailable(`the sites have just reconnected, and ${verdict.refused}`);
-    if (value === null || !path.startsWith(PODS)) return null;
-    const apart = absences.apart();
-    return apart.length > 0 ? refusalOfBinding(objects, apart, path, value) : null;
+    return value !== null && path.startsWith(PODS) ? refusalOfBinding(this.#parts, path, value) : null;
   }
 
   #verdictOn(path: string, value: Uint8Array | null): Verdict {

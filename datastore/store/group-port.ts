@@ -6,6 +6,7 @@ import { EntryCopy, type EntryCopyEvents, type FetchRoom } from './entry-copy.ts
 import { enterGeneration, overrideQuorum, type Generation } from './generations.ts';
 import { HistoryCopy, mergingRules, type CopyRules, type WantValues } from './history-copy.ts';
 import { HistorySource } from './history-source.ts';
+import type { PublishedVoters } from './published-voters.ts';
 import type { GroupState } from './shared-history.ts';
 import type { Splits } from './splits.ts';
 import type { Store } from './store.ts';
@@ -37,6 +38,7 @@ export interface GroupPort {
   enterGeneration(generation: Generation): Promise<void>;
   overrideQuorum(generation: Generation): Promise<void>;
   readonly splits: Pick<Splits, 'save' | 'list'>;
+  readonly publishedVoters: PublishedVoters;
 }
 
 export interface Member {
@@ -49,6 +51,7 @@ export interface MembersPort {
   readonly self: Member;
   /** The other members of the store that are not evicted, whatever their groups. */
   others(): Member[];
+  evicted(): Member[];
   /** Whether a replica has started as the member in this slot. */
   hasStarted(slot: number): boolean;
   /** The group that the member in a slot has published; null if it has published none. */
@@ -112,6 +115,7 @@ export function groupPort(store: Store, room: FetchRoom, log: Logger): GroupPort
     enterGeneration: (generation) => enterGeneration(store, generation),
     overrideQuorum: (generation) => overrideQuorum(store, generation),
     splits: store.splits,
+    publishedVoters: store.publishedVoters,
   };
 }
 
@@ -119,6 +123,7 @@ const membersPort = ({ self, membership, groupSettings }: Store): MembersPort =>
   self,
   others: () =>
     membership.configuration.members.filter(({ id, standing }) => id !== self.id && standing !== 'evicted'),
+  evicted: () => membership.configuration.members.filter(({ standing }) => standing === 'evicted'),
   hasStarted: (slot) =>
     membership.configuration.members.some((member) => member.slot === slot && member.standing === 'voting'),
   publishedGroup: (slot) => groupSettings.groupOf(slot),

@@ -8,7 +8,10 @@ import type { Keyspace } from '../kv/keyspace/keyspace.ts';
 import type { Membership } from '../replication/membership/membership.ts';
 import type { Replica } from '../replication/replica.ts';
 import { Space, type LogId } from '../replication/types.ts';
+import type { Entries } from './entries.ts';
+import type { GroupSettings } from './group-settings.ts';
 import type { MemberInfo } from './members.ts';
+import type { PublishedVoters } from './published-voters.ts';
 import type { SharedHistory } from './shared-history.ts';
 import type { StoreOptions } from './types.ts';
 import { commitAs, mayWrite } from './write-door.ts';
@@ -17,6 +20,9 @@ export interface HealerNeighbours {
   readonly replica: Replica;
   readonly keyspace: Keyspace;
   readonly history: SharedHistory;
+  readonly entries: Entries;
+  readonly groupSettings: GroupSettings;
+  readonly publishedVoters: PublishedVoters;
   readonly membership: Membership;
   readonly self: MemberInfo;
   readonly report: HealReport;
@@ -24,8 +30,18 @@ export interface HealerNeighbours {
 
 /** @returns null if the store does not merge objects */
 export function healerPorts(
-  { replica, keyspace, history, membership, self, report }: HealerNeighbours,
-  { merging, awayMs = () => 0 }: StoreOptions,
+  {
+    replica,
+    keyspace,
+    history,
+    entries,
+    groupSettings,
+    publishedVoters,
+    membership,
+    self,
+    report,
+  }: HealerNeighbours,
+  { merging, group: ownGroup, awayMs = () => 0 }: StoreOptions,
   clock: Clock,
   log: Logger,
 ): HealerPorts | null {
@@ -41,6 +57,15 @@ export function healerPorts(
     isOwn: (slot) => slot === self.slot || (replica.mode.isFollowing && history.isInGroup(slot)),
     isGrouped: () => history.state !== null,
     isInGroup: (slot) => history.isInGroup(slot),
+    sharesQuorum: (slot) =>
+      entries.isUsed && (history.isInGroup(slot) || groupSettings.groupOf(slot) === ownGroup),
+    quorumGroupOf(slot) {
+      const group = groupSettings.groupOf(slot);
+      const voters = group === null || group === ownGroup ? [] : publishedVoters.of(group);
+      if (voters.length === 0) return null;
+      const slots = membership.configuration.members.map((member) => member.slot);
+      return { voters, members: slots.filter((one) => groupSettings.groupOf(one) === group) };
+    },
     peers: () => membership.configuration.members.flatMap(({ slot }) => (slot === self.slot ? [] : slot)),
     logOf,
     holds(slot, { log: written, lamport }) {
@@ -48,10 +73,10 @@ export function healerPorts(
       if (own === null || replica.logs.retired.has(written)) return true;
       return (replica.stability.reportOf(own)?.held.get(written)?.lamport ?? 0) >= lamport;
     },
-    lacksWritesOf(slot) {
-      const own = logOf(slot);
-      if (own === null) return false;
-      const reported = replica.stability.reportOf(own)?.held.get(own)?.clock ?? 0;
+    lacksWritesOf(slot, reporter) {
+      const [own, reporting] = [logOf(slot), logOf(reporter)];
+      if (own === null || reporting === null) return false;
+      const reported = replica.stability.reportOf(reporting)?.held.get(own)?.clock ?? 0;
       return reported > (replica.durable.vector.get(own)?.clock ?? 0);
     },
     awayMs,

@@ -35,6 +35,7 @@ import { Members, type MemberInfo } from './members.ts';
 import { mergeRecordsOf, type MergeRecords } from './merge-records.ts';
 import type { MergeTables } from './merge-tables.ts';
 import { problemsOf, raisedAlarms, type ProblemSources } from './problems.ts';
+import { PublishedVoters } from './published-voters.ts';
 import { Quota } from './quota.ts';
 import { readDurable } from './read-durable.ts';
 import { RevisionFloor } from './revision-floor.ts';
@@ -85,6 +86,7 @@ export class Store implements Service {
   readonly history: StateMachine['history'];
   readonly entries: StateMachine['entries'];
   readonly groupSettings: GroupSettings;
+  readonly publishedVoters: PublishedVoters;
   readonly floor: RevisionFloor;
   readonly written: WrittenBytes;
   readonly readDurable = <T>(read: () => T | Promise<T>): Promise<T> => readDurable(this.replica, read);
@@ -159,6 +161,7 @@ export class Store implements Service {
       (slot) => membership.configuration.members.find((member) => member.slot === slot)?.name,
       log,
     ));
+    this.publishedVoters = new PublishedVoters(keyspace.system, groupSettings, commitSystem);
     const quota = (this.quota = new Quota(this.alarms, self.id, {
       quotaBytes: options.quotaBytes,
       usedBytes: () => keyspace.usedBytes,
@@ -239,8 +242,7 @@ export class Store implements Service {
       quotaBytes: options.quotaBytes,
     });
     this.#mergeRecords = mergeRecordsOf(host.clock, { replica, keyspace, membership, notes, history });
-    const neighbours = { replica, keyspace, history, membership, self, report };
-    const healing = healerPorts(neighbours, options, host.clock, log);
+    const healing = healerPorts(this, options, host.clock, log);
     this.healer = healing && new Healer(healing);
     this.#compaction = this.#createCompaction();
     const { maintenance, mergeTables, forcedRemovals } = this;
@@ -458,7 +460,8 @@ export class Store implements Service {
   follow(): void {
     const { group, asksForQuorum = false, acknowledged } = this.#options;
     const id = drawSpanId(this.#host.random);
-    const first = { disk: id + 1, isFounding: asksForQuorum, hasBegunWithAcks: acknowledged !== undefined };
+    const isFounding = asksForQuorum || this.publishedVoters.of(group!).length > 0;
+    const first = { disk: id + 1, isFounding, hasBegunWithAcks: acknowledged !== undefined };
     this.history.enter(group!, id, first);
     this.entries.stopLeading();
     this.leases.withdrawPromises();

@@ -37,6 +37,7 @@ import {
   localValues,
 } from './salvage-local-keys.ts';
 import { findWithdrawnPuts, replacementOf } from './salvage-unsent.ts';
+import { fellowsThatWereAway } from './salvaged-group.ts';
 import { OldKeys, replicatedValue, type OldWrite, type UnseenWrite } from './salvaged-keys.ts';
 import { missingUpdates, retiredTooEarly, retiresLiveLogs } from './salvaged-logs.ts';
 import { holdsSecondStore } from '../second-store.ts';
@@ -126,8 +127,10 @@ export class Salvage {
       }
       await this.#mergeDirectory(old, dir, damaged);
       if (!isDirectoryOf(store, old, saved)) return;
+      const fellows = fellowsThatWereAway(old, store);
       // A follower shows what its primary does.
-      if (!store.mode.isFollowing) await store.healer?.returned(old.keyspace, () => this.#pause());
+      if (fellows !== null && !store.mode.isFollowing)
+        await store.healer?.returned(old.keyspace, fellows, () => this.#pause());
       await this.#copyLocalKeys(old, dir);
     };
     for (let attempt = 1; ;) {
