@@ -120,7 +120,8 @@ export class StateMachine implements JournaledState {
     this.notes = new Notes(this.replica);
     this.history = new SharedHistory(this.replica, this.keyspace);
     this.entries = new Entries(this.replica, this.keyspace);
-    const tails = (this.tails = keepsUpTo === undefined ? null : new Tails(this.history, keepsUpTo));
+    const tails = (this.tails =
+      keepsUpTo === undefined ? null : new Tails(this.history, this.entries, keepsUpTo));
     this.preview = tails === null ? undefined : (entry) => tails.preview(entry);
     this.replica.onNote(ENTRY_NOTE, (body) => this.#loadEntryNote(body));
     this.notes.on('local-keys', (body) => (this.keyspace.state.localPrefixes = decodePrefixes(body)));

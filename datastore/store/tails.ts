@@ -4,6 +4,7 @@
  * note makes every replay skip a range of it. The result is the state of a crash at the beginning of that range.
  */
 import { decodeNoteOrIdentity } from '../replication/commit/journal-entry.ts';
+import type { Entries } from './entries.ts';
 import { decodeEntryNote, ENTRY_NOTE } from './entry-notes.ts';
 import type { NoteName } from './notes.ts';
 import { GROUP_NOTE, type SharedHistory } from './shared-history.ts';
@@ -38,6 +39,7 @@ const KEPT_NOTES: ReadonlySet<string> = new Set<NoteName>([
 
 export class Tails {
   readonly #history: SharedHistory;
+  readonly #kept: Pick<Entries, 'commit'>;
   /** The entries that may still be discarded, each with the place of its first note. */
   readonly #entries: { readonly at: number; index: number }[] = [];
   readonly #ranges: { readonly from: number; readonly to: number }[] = [];
@@ -47,8 +49,9 @@ export class Tails {
   #hasCutEnd = false;
 
   /** @param after this replay also discards the entries after this one, as far as they are not settled */
-  constructor(history: SharedHistory, after: number) {
+  constructor(history: SharedHistory, kept: Pick<Entries, 'commit'>, after: number) {
     this.#history = history;
+    this.#kept = kept;
     this.#after = after;
   }
 
@@ -81,8 +84,11 @@ export class Tails {
     const entry = decodeNoteOrIdentity(bytes);
     if (entry?.kind !== 'note') return entry === null;
     if (entry.name === GROUP_NOTE) this.#history.loadPromises(entry.body);
-    if (entry.name === ENTRY_NOTE) return decodeEntryNote(entry.body).kind !== 'disown';
-    return !KEPT_NOTES.has(entry.name);
+    if (entry.name !== ENTRY_NOTE) return !KEPT_NOTES.has(entry.name);
+    const note = decodeEntryNote(entry.body);
+    // What was committed stays so. `preview` relies on that, and would refuse to discard those entries.
+    if (note.kind === 'end') this.#kept.commit(note.settledIndex, note.settledRevision);
+    return note.kind !== 'disown';
   }
 
   /** @returns whether there was something to discard */
