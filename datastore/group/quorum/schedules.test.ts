@@ -1,10 +1,23 @@
 /** Schedules of a quorum group that random seeds rarely reach. */
 import { expect, test } from '@jest/globals';
 import { groupLimits } from '../../base/group-limits.ts';
-import { inGroup } from '../../testing/simulation/groups/scene.ts';
+import { inGroup, TIMEOUT_MS } from '../../testing/simulation/groups/scene.ts';
 
 const QUORUM = { quorum: 'at once' };
 const groupOf = ({ process }) => process.replica.parts.replication.group;
+const promised = ({ machines }) => machines.filter(({ process }) => process?.store?.history.state?.promise);
+
+/** Returns while the last member starts, so before the primary proposes the change. */
+async function askToMerge(scene) {
+  const { world } = scene;
+  world.withoutQuorum = 'continue';
+  for (const machine of world.machines) {
+    await world.whole();
+    await scene.stop(machine);
+    machine.groupFlags = world.groupFlags;
+    scene.start(machine);
+  }
+}
 
 test(
   'a member that has missed more terms than the group remembers discards once, and follows again',
@@ -23,5 +36,21 @@ test(
     await scene.until(() => scene.roleOf(away) === 'follower' || discards() > 3);
     expect(discards()).toBe(1);
     await scene.expectOneHistory();
+  }),
+);
+
+test(
+  'an override ends the wait for a member that has failed while it proposed a merging group',
+  inGroup(QUORUM, async (scene) => {
+    const { world } = scene;
+    await scene.put(scene.primary, 'k');
+    await askToMerge(scene);
+    while (promised(world).length < 2) await scene.wait(0.05);
+    const [survivor, other] = promised(world);
+    scene.kill(world.machines.find((machine) => !promised(world).includes(machine)));
+    await scene.wait(5 * TIMEOUT_MS);
+    expect(groupOf(survivor).waitProblem).toMatch('group continue');
+    await groupOf(survivor).continueAlone();
+    expect(await scene.get(other, 'k')).toBe('v');
   }),
 );

@@ -72,7 +72,7 @@ export class QuorumView {
     const { generation = 0 } = store.history.state!;
     if (roster.inReach.some(({ standing }) => standing === null))
       return 'this replica has not heard all members since its start; try again in a few seconds';
-    if (store.entries.isUsed && this.reachesQuorum)
+    if (store.entries.isUsed && isQuorum(this.electorate, this.#electors))
       return 'this replica reaches a quorum, so the group goes on by itself';
     const newer = roster.heard.filter(
       (other) => (other.generation - generation || compareEntries(other.entry, store.entries.last)) > 0,
@@ -93,5 +93,13 @@ export class QuorumView {
     if (heard.some((other) => other.generation > generation)) return 'merge';
     const isKnown = unmet.length === 0 && heard.length >= fellows.length;
     return isKnown && heard.every((other) => other.generation !== generation) ? 'merge' : null;
+  }
+
+  /** The members in reach, without those that wait for the outcome of a proposal whose author is away. */
+  get #electors(): Voter[] {
+    const { peers } = this;
+    const promised = this.#parts.store.history.state?.promise?.id ?? 0;
+    const isOpen = (id: number): boolean => id === 0 || peers.some(({ proposal }) => proposal?.id === id);
+    return [{ ...this.self, promised }, ...peers].filter((member) => isOpen(member.promised));
   }
 }
