@@ -88,6 +88,11 @@ export class HistorySource {
     return this.#store.leases.adopt(slots);
   }
 
+  /** Gives every lease its full TTL again. */
+  renewLeases(): void {
+    this.#store.leases.promote();
+  }
+
   /** Goes on with a heal that waited for the primary to be confirmed. */
   resumeHeal(): void {
     this.#store.healer?.resume();

@@ -240,12 +240,15 @@ export class QuorumPrimary extends Primary {
   }
 
   #count(): void {
-    const { store, mesh } = this.parts;
+    const { store, mesh, timeoutMs } = this.parts;
     const own = { ...this.#self, first: 1, last: this.round };
     const round = this.#backlog.get(committedRound(this.#voters, [own, ...this.#sessions.values()]));
     if (round === undefined || round.number <= this.confirmed.reached) return;
     const wasOpen = this.isOpen;
-    this.#provenMs = this.beganMs.get(round.number) ?? this.#provenMs;
+    const provenMs = this.beganMs.get(round.number) ?? this.#provenMs;
+    // A voter that starts or copies keeps its primary in office, but clients cannot renew their leases meanwhile.
+    if (provenMs - this.#provenMs > timeoutMs) store.source.renewLeases();
+    this.#provenMs = provenMs;
     store.entries.commit(round.entry.index, round.entry.revision);
     this.confirmed.reach(round.number);
     mesh.schedule();

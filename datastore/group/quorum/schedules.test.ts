@@ -54,3 +54,21 @@ test(
     expect(await scene.get(other, 'k')).toBe('v');
   }),
 );
+
+test(
+  'a lease outlasts the time in which its primary waits for a voter that starts',
+  inGroup(QUORUM, async (scene) => {
+    const { primary } = scene;
+    const [dead, restarted] = scene.followers;
+    scene.kill(dead);
+    const lease = await scene.grant(primary, 2);
+    const { term } = groupOf(primary);
+    scene.kill(restarted);
+    scene.start(restarted);
+    await scene.until(() => scene.roleOf(restarted) === 'follower');
+    await scene.wait(1_000);
+    expect([groupOf(primary).term, await scene.renew(primary, lease)]).toEqual([term, 2]);
+    await scene.wait(4_000);
+    expect(await scene.renew(primary, lease)).toBe(0);
+  }),
+);
