@@ -162,12 +162,17 @@ export class KindChange {
       return;
     }
     const proposer = heard.find(({ slot }) => slot === slotOfTerm(promise.number));
-    if (
-      proposer !== undefined &&
-      proposer.proposal?.id !== promise.id &&
-      proposer.generation < promise.number
-    )
-      this.#save(() => history.save({ promise: null }));
+    const isWithdrawn =
+      proposer !== undefined && proposer.proposal?.id !== promise.id && proposer.generation < promise.number;
+    // Members that have voted in a later term never promise, so the proposal cannot succeed any more.
+    const isOutvoted = heard.some(
+      (other) =>
+        other.isQuorum &&
+        other.role === 'primary' &&
+        other.generation === this.generation &&
+        other.term > term,
+    );
+    if (isWithdrawn || isOutvoted) this.#save(() => history.save({ promise: null }));
   }
 
   #save(write: () => void): void {

@@ -72,3 +72,22 @@ test(
     expect(await scene.renew(primary, lease)).toBe(0);
   }),
 );
+
+test(
+  'a member that has promised alone follows the primary which the others elect when the proposer fails',
+  inGroup({ ...QUORUM, sites: [5] }, async (scene) => {
+    const { world } = scene;
+    await askToMerge(scene);
+    const windsDown = ({ process }) =>
+      process.replica !== null && groupOf({ process }).primary?.isHandingOver;
+    while (!world.machines.some(windsDown)) await scene.wait(0.05);
+    const proposer = world.machines.find(windsDown);
+    const [promiser, ...others] = world.machines.filter((machine) => machine !== proposer);
+    while (groupOf(proposer).primary !== null) await scene.wait(0.05);
+    for (const machine of others) scene.kill(machine);
+    await scene.until(() => promised(world).includes(promiser));
+    scene.kill(proposer);
+    scene.start(...others);
+    await scene.until(() => scene.roleOf(promiser) === 'follower', 10 * TIMEOUT_MS);
+  }),
+);
