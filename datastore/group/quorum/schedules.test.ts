@@ -1,0 +1,93 @@
+/** Schedules of a quorum group that random seeds rarely reach. */
+import { expect, test } from '@jest/globals';
+import { groupLimits } from '../../base/group-limits.ts';
+import { inGroup, TIMEOUT_MS } from '../../testing/simulation/groups/scene.ts';
+
+const QUORUM = { quorum: 'at once' };
+const groupOf = ({ process }) => process.replica.parts.replication.group;
+const promised = ({ machines }) => machines.filter(({ process }) => process?.store?.history.state?.promise);
+
+/** Returns while the last member starts, so before the primary proposes the change. */
+async function askToMerge(scene) {
+  const { world } = scene;
+  world.withoutQuorum = 'continue';
+  for (const machine of world.machines) {
+    await world.whole();
+    await scene.stop(machine);
+    machine.groupFlags = world.groupFlags;
+    scene.start(machine);
+  }
+}
+
+test(
+  'a member that has missed more terms than the group remembers discards once, and follows again',
+  inGroup(QUORUM, async (scene) => {
+    const { world, primary } = scene;
+    const [away, other] = scene.followers;
+    const discards = () => world.counters.sum('event tail discarded');
+    for (const value of ['1', '2', '3']) await scene.put(away, 'k', value);
+    scene.kill(away);
+    for (let terms = 0; terms <= groupLimits.terms; terms++) {
+      const [from, to] = world.primary() === other ? [other, primary] : [primary, other];
+      await scene.put(from, 'k');
+      await groupOf(from).moveLeader(to.process.store.self.id);
+    }
+    scene.start(away);
+    await scene.until(() => scene.roleOf(away) === 'follower' || discards() > 3);
+    expect(discards()).toBe(1);
+    await scene.expectOneHistory();
+  }),
+);
+
+test(
+  'an override ends the wait for a member that has failed while it proposed a merging group',
+  inGroup(QUORUM, async (scene) => {
+    const { world } = scene;
+    await scene.put(scene.primary, 'k');
+    await askToMerge(scene);
+    while (promised(world).length < 2) await scene.wait(0.05);
+    const [survivor, other] = promised(world);
+    scene.kill(world.machines.find((machine) => !promised(world).includes(machine)));
+    await scene.wait(5 * TIMEOUT_MS);
+    expect(groupOf(survivor).waitProblem).toMatch('group continue');
+    await groupOf(survivor).continueAlone();
+    expect(await scene.get(other, 'k')).toBe('v');
+  }),
+);
+
+test(
+  'a lease outlasts the time in which its primary waits for a voter that starts',
+  inGroup(QUORUM, async (scene) => {
+    const { primary } = scene;
+    const [dead, restarted] = scene.followers;
+    scene.kill(dead);
+    const lease = await scene.grant(primary, 2);
+    const { term } = groupOf(primary);
+    scene.kill(restarted);
+    scene.start(restarted);
+    await scene.until(() => scene.roleOf(restarted) === 'follower');
+    await scene.wait(1_000);
+    expect([groupOf(primary).term, await scene.renew(primary, lease)]).toEqual([term, 2]);
+    await scene.wait(4_000);
+    expect(await scene.renew(primary, lease)).toBe(0);
+  }),
+);
+
+test(
+  'a member that has promised alone follows the primary which the others elect when the proposer fails',
+  inGroup({ ...QUORUM, sites: [5] }, async (scene) => {
+    const { world } = scene;
+    await askToMerge(scene);
+    const windsDown = ({ process }) =>
+      process.replica !== null && groupOf({ process }).primary?.isHandingOver;
+    while (!world.machines.some(windsDown)) await scene.wait(0.05);
+    const proposer = world.machines.find(windsDown);
+    const [promiser, ...others] = world.machines.filter((machine) => machine !== proposer);
+    while (groupOf(proposer).primary !== null) await scene.wait(0.05);
+    for (const machine of others) scene.kill(machine);
+    await scene.until(() => promised(world).includes(promiser));
+    scene.kill(proposer);
+    scene.start(...others);
+    await scene.until(() => scene.roleOf(promiser) === 'follower', 10 * TIMEOUT_MS);
+  }),
+);
