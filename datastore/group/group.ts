@@ -16,11 +16,12 @@ import type { GroupLinks } from '../replication/gossip/group-links.ts';
 import type { Host, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Discard, GroupPort, Split } from '../store/group-port.ts';
+import { Announcer } from './announcer.ts';
 import { DiskWatch } from './disk-watch.ts';
+import { Elections } from './elections.ts';
 import type { Follower } from './follower.ts';
 import { successorsOf, until, windDown } from './handover.ts';
 import { KindChange } from './kind-change.ts';
-import { Election } from './merging/election.ts';
 import { MergingFollower } from './merging/follower.ts';
 import { MergingPrimary } from './merging/primary.ts';
 import { SplitRecorder } from './merging/split-recorder.ts';
@@ -29,14 +30,14 @@ import type { Message, Standing } from './messages.ts';
 import type { GroupParts } from './parts.ts';
 import type { Primary } from './primary.ts';
 import { majorityProblem, quorumProblem, splitProblem } from './problems.ts';
-import { QuorumElection, type QuorumEffects } from './quorum/election.ts';
 import { QuorumFollower } from './quorum/follower.ts';
 import { QuorumPrimary } from './quorum/primary.ts';
+import { TailWatch } from './quorum/tail-watch.ts';
 import { QuorumView } from './quorum/view.ts';
 import { Roster } from './roster.ts';
 import { Router } from './router.ts';
 import type { GroupRole, GroupStatus } from './status.ts';
-import { termCounter } from './terms.ts';
+import { termCounter, type Elector } from './terms.ts';
 import { VoterPublisher } from './voter-publisher.ts';
 import { WatchGate } from './watch-gate.ts';
 import { Wishes, type WishSettings } from './wishes.ts';
@@ -62,7 +63,9 @@ export class Group implements Service {
   readonly #parts: GroupParts;
   readonly #onTail: GroupSettings['onTail'];
   readonly #kind: KindChange;
-  #election: Election | QuorumElection;
+  readonly #elections: Elections;
+  readonly #tail: TailWatch;
+  readonly #announcer: Announcer;
   readonly #disk: DiskWatch;
   readonly #splits: SplitRecorder;
   readonly #publisher: VoterPublisher;
@@ -73,8 +76,6 @@ export class Group implements Service {
   #knownPrimary: number | null = null;
   #knownTerm = 0;
   #sessions: number;
-  /** What the others were last told, without what changes with every write. */
-  #told = '';
   #timer: Timer | null = null;
   #tickMs: number;
   /** When this replica could last serve a linearizable read. */
@@ -82,8 +83,6 @@ export class Group implements Service {
   /** Until when this replica waits for the members that went on when it stopped (group rule 14). */
   #survivorsAwaitedMs = Infinity;
   #hasLoggedWait = false;
-  /** Since when this replica has known that it must discard a tail. */
-  #divergedMs: number | null = null;
 
   constructor(settings: GroupSettings, host: Host, store: GroupPort, links: GroupLinks, log: Logger) {
     const { clock } = host;
@@ -114,11 +113,13 @@ export class Group implements Service {
       changed: () => this.#update(),
     };
     this.quorum = new QuorumView(this.#parts);
-    this.#election = this.#newElection();
+    this.#elections = new Elections(this.#parts, this.quorum);
+    this.#tail = new TailWatch(this.#parts);
+    this.#announcer = new Announcer(this.#parts);
     this.#kind = new KindChange(this.#parts, {
       resign: () => this.#resign(null),
       entered: () => {
-        this.#election = this.#newElection();
+        this.#elections.renew();
         log.info('the group has begun a generation', { kind: this.status.kind });
       },
       drawId: () => host.random.uint32() + 1,
@@ -429,7 +430,7 @@ export class Group implements Service {
     for (const { name, isInGroup } of roster.expire(timeoutMs, (other) => links.has(other))) {
       if (isInGroup !== true) continue;
       log.warn('a member of the group is out of reach', { member: name });
-      if (this.#election instanceof Election) this.#election.lostMember(nowMs);
+      this.#elections.lostMember(nowMs);
     }
     // A member that is only slow can go on where it was, so that no call need fail.
     for (const { slot, heardMs } of roster.missing)
@@ -507,9 +508,15 @@ export class Group implements Service {
     if (store.history.state !== null) this.#kind.step(this.#election.term);
     // A replica that has lost its primary votes or stands only in the second step.
     for (let step = 0; step < 2 && store.history.state !== null && !this.#kind.isUndecided; step++) {
-      const isNeeded = this.#elect();
+      const awaitsSurvivors = this.#awaitedSurvivors.length > 0;
+      const isNeeded = this.#elections.step({
+        standing: this.#standing,
+        primary: this.primary,
+        awaitsSurvivors,
+      });
       this.#assumeRole();
-      if (this.#discardTail(isNeeded)) return;
+      const discard = this.#tail.look(this.follower, this.#election.term, isNeeded);
+      if (discard !== null) return this.#discard(discard);
     }
     this.#handOverIfDue();
     if (this.primary instanceof QuorumPrimary) this.primary.review();
@@ -530,80 +537,14 @@ export class Group implements Service {
     this.router.wake();
   }
 
-  #newElection(): Election | QuorumElection {
-    const { store, timeoutMs, needsSecond } = this.#parts;
-    const [{ slot }, term] = [store.members.self, store.history.state?.term ?? 0];
-    if (store.entries.isUsed) return new QuorumElection(slot, timeoutMs, term);
-    return new Election({ slot, timeoutMs, needsSecond }, term);
-  }
-
-  /**
-   * Lets the election take a step, and carries out its effects.
-   * @returns whether the group can elect only this replica, which may not stand
-   */
-  #elect(): boolean {
-    const { store } = this.#parts;
-    const election = this.#election;
-    const { term, isNeeded } =
-      election instanceof Election ? this.#stepMerging(election) : this.#stepQuorum(election);
-    if (term === null) return isNeeded;
-    const isPrimary = election.primary === store.members.self.slot;
-    store.history.save(isPrimary ? { term, historyTerm: term } : { term });
-    store.disk.flushed().then(() => {
-      election.voted(term);
-      this.#update();
-    }, rethrowBug);
-    return isNeeded;
-  }
-
-  #stepMerging(election: Election): QuorumEffects {
-    const { store, roster, clock, links, mesh, wishes } = this.#parts;
-    // While a member of a quorum group is in reach, this replica waits until it can join that, or the other way.
-    const others = roster.heard.filter(({ isQuorum }) => !isQuorum);
-    const lacksFounders = wishes.isFounding && (!roster.haveAllMet || roster.evictedQuorum.length > 0);
-    const hasHeardAll = others.length === roster.inReach.length && !lacksFounders;
-    const { term, pull, needsRound } = election.step({
-      nowMs: clock.monotonicMs(),
-      own: this.#standing,
-      others,
-      members: roster.fellows.length + 1,
-      mayStand: hasHeardAll && this.#awaitedSurvivors.length === 0,
-      majorityMs: this.primary instanceof MergingPrimary ? this.primary.majorityMs : -Infinity,
-      isDiskWritable: store.disk.isWritable,
-      holds: (vector) => store.disk.holds(vector),
-    });
-    for (const slot of pull) links.pull(mesh.via(slot));
-    if (needsRound) this.primary?.nextRound();
-    return { term, isNeeded: false };
-  }
-
-  #stepQuorum(election: QuorumElection): QuorumEffects {
-    const { store, clock } = this.#parts;
-    return election.step({
-      nowMs: clock.monotonicMs(),
-      own: { ...this.#standing, slot: store.members.self.slot },
-      others: this.quorum.peers,
-      voters: this.primary === null ? this.quorum.electorate : store.entries.lineage.voters,
-    });
-  }
-
-  /** Quorum rule 7. @returns whether the group has stopped for that */
-  #discardTail(isNeeded: boolean): boolean {
-    const { store, clock, timeoutMs, log } = this.#parts;
-    const { last, openTerm } = store.entries;
-    const diverged = this.follower instanceof QuorumFollower ? this.follower.divergesAfter : null;
-    const after = diverged ?? (isNeeded && openTerm !== null ? last.index : null);
-    this.#divergedMs = after === null ? null : (this.#divergedMs ?? clock.monotonicMs());
-    if (after === null) return false;
-    const { discard, mayImprove } = this.quorum.discardAfter(after, this.#election.term);
-    if (mayImprove && clock.monotonicMs() - this.#divergedMs! < timeoutMs) return false;
+  #discard(discard: Discard): void {
+    const { log, store } = this.#parts;
     log.warn('discarding writes that no quorum has confirmed; loading the data directory again', {
-      lastKeptEntry: after,
-      lastEntry: last.index,
+      lastKeptEntry: discard.after,
+      lastEntry: store.entries.last.index,
     });
     this.stop();
     this.#onTail(discard);
-    return true;
   }
 
   /** Gives up the role at once, even that of following a primary which may be heard again. */
@@ -655,6 +596,10 @@ export class Group implements Service {
     }
   }
 
+  get #election(): Elector {
+    return this.#elections.current;
+  }
+
   get #isReluctant(): boolean {
     const isUnfit = this.#disk.isStuck || !this.#parts.store.disk.isWritable;
     return this.#isLeaving || isUnfit || this.#awaitedSurvivors.length > 0;
@@ -696,31 +641,7 @@ export class Group implements Service {
     };
   }
 
-  #tell(anyway: boolean): void {
-    if (this.#kind.isWriting) return;
-    const { roster, mesh } = this.#parts;
-    const standing = this.#standing;
-    const { role, term, vote, isReluctant, generation, mayStand, isFull, isDraining, proposal, promised } =
-      standing;
-    const told = [
-      role,
-      term,
-      vote,
-      isReluctant,
-      generation,
-      mayStand,
-      isFull,
-      isDraining,
-      proposal?.id,
-      promised,
-    ].join();
-    if (told === this.#told && !anyway) return;
-    this.#told = told;
-    const needsFull = standing.isQuorum || this.#kind.isUndecided;
-    for (const slot of roster.slots)
-      mesh.send(slot, {
-        type: (roster.get(slot)!.knowsQuorums ?? needsFull) ? 'fullStanding' : 'standing',
-        ...standing,
-      });
+  #tell(isDue: boolean): void {
+    if (!this.#kind.isWriting) this.#announcer.tell(this.#standing, isDue);
   }
 }

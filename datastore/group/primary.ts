@@ -62,7 +62,7 @@ export abstract class Primary {
     assert(this.#state === 'elected', 'a primary takes over once');
     this.#state = 'taking over';
     this.prepare();
-    await this.parts.store.source.lead(() => !this.hasEnded, {
+    await this.parts.store.source.lead(() => !this.hasEnded && !this.isHandingOver, {
       isConfirmed: () => this.isConfirmed,
       isUsed: () => this.isUsed,
     });

@@ -1,8 +1,7 @@
 /** What a member concludes about its quorum from its own entries and from what the others have said. */
-import { compareEntries, type Discard, type Voter } from '../../store/group-port.ts';
+import { compareEntries, type Voter } from '../../store/group-port.ts';
 import type { Standing } from '../messages.ts';
 import type { GroupParts } from '../parts.ts';
-import { slotOfTerm } from '../terms.ts';
 import { isQuorum, isVoter } from './voters.ts';
 
 export class QuorumView {
@@ -44,26 +43,6 @@ export class QuorumView {
     if (other == null || roster.fellows.some(({ slot }) => slot !== other.slot)) return voters;
     const disk = roster.get(other.slot)?.standing?.disk ?? other.disk;
     return store.members.isListed(other.slot) && disk === other.disk ? voters : [this.self];
-  }
-
-  /**
-   * How this replica must discard the entries after an index (quorum rule 7).
-   * @param term that of the primary which lacks them
-   * @returns `mayImprove`: if the replica waits for the members in reach, it can probably keep its log
-   */
-  discardAfter(after: number, term: number): { readonly discard: Discard; readonly mayImprove: boolean } {
-    const { store, roster } = this.#parts;
-    const { generation } = store.history.state!;
-    const hasLed = store.entries.termEnds.some(
-      (end) => end.index > after && slotOfTerm(end.term) === this.self.slot,
-    );
-    const hasPassed = (standing: Standing | null): boolean =>
-      standing !== null &&
-      standing.generation === generation &&
-      Math.min(standing.vote, standing.entry.term) >= term;
-    const behind = hasLed ? roster.fellows.filter(({ standing }) => !hasPassed(standing)) : [];
-    const mayImprove = behind.length > 0 && behind.every(({ isInReach }) => isInReach);
-    return { discard: { after, startsNewLog: behind.length > 0 }, mayImprove };
   }
 
   /** Why this replica must not override its quorum; null if it may. */
