@@ -18,7 +18,7 @@ export function majorityProblem({ roster, store, name }: GroupParts, view: Quoru
   if (store.entries.isUsed) {
     if (view.reachesQuorum) return null;
     const voters = roster.namesOf(view.electorate).join(', ') || 'not known here yet';
-    return `no quorum: most voters of group "${name}" are out of reach (voters: ${voters})`;
+    return `no quorum: most voters of group "${name}" are out of reach, or have lost their data (voters: ${voters})`;
   }
   const { hasMajority, fellows } = roster;
   if (hasMajority) return null;
@@ -46,5 +46,5 @@ export function quorumProblem(parts: GroupParts, view: QuorumView): string | nul
     return `the evicted voters ${evicted} may have newer writes, and have not returned. Start or reconnect them, ${remedy}`;
   if (!store.entries.isUsed || view.reachesQuorum || roster.inReach.some(({ standing }) => standing === null))
     return null;
-  return `${majorityProblem(parts, view)}. Start or reconnect them, ${remedy}`;
+  return `${majorityProblem(parts, view)}. Bring them back with their data, ${remedy}`;
 }

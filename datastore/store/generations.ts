@@ -1,6 +1,8 @@
 /** Begins a generation of a group: after a change of its kind, or an override (quorum rules 10 and 11). */
 import { rethrowBug } from '../base/assert.ts';
+import { runAtOnce } from '../host/time-slices.ts';
 import { NO_LINEAGE, type Voter } from './lineage.ts';
+import { listLocalWrites } from './local-writes.ts';
 import type { Store } from './store.ts';
 
 export interface Generation {
@@ -32,12 +34,22 @@ export async function enterGeneration(store: Store, generation: Generation): Pro
 }
 
 /**
- * The same for a member that goes on without its quorum. The others may have given its next revisions to other
- * writes. So if the group counts by 1, it takes strides, and all clients list again.
+ * The same for a member that goes on without its quorum. If the group counts by 1, the others may have given the
+ * revisions after the settled one to other writes. So the member drops those versions, which its takeover shows
+ * again with strides, and all clients list again.
  */
-export function overrideQuorum(store: Store, generation: Generation): Promise<void> {
-  const { replica, history } = store;
+export async function overrideQuorum(store: Store, generation: Generation): Promise<void> {
+  const { replica, history, keyspace, entries, conflicts } = store;
+  const { writeQueue } = replica;
   if (!replica.revisions.striding) {
+    const settled = Math.max(entries.settledRevision, keyspace.compactedRevision);
+    if (settled < history.end && keyspace.state.localPrefixes.length > 0) {
+      await writeQueue.enqueue(() => writeQueue.apply(listLocalWrites(store, settled)));
+      await conflicts.file?.flush();
+    }
+    // From here on in one group commit: without the new generation, the entries would lack their versions.
+    writeQueue.finishNow();
+    if (settled < history.end) runAtOnce(history.rewind(settled));
     history.stride();
     const floor = replica.revisions.of(
       Math.max(replica.highestCounter, replica.counterLimit.incarnationStart),

@@ -2,13 +2,12 @@
 import { assert, rethrowBug } from '../base/assert.ts';
 import { MalformedError } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
-import { unlessDamaged } from '../disk/journal/errors.ts';
 import type { Logger } from '../host/log.ts';
-import { DELETION, eachEntry, type CopiedVersion, type Piece } from '../kv/keyspace/copied-versions.ts';
+import { DELETION, type CopiedVersion, type Piece } from '../kv/keyspace/copied-versions.ts';
 import type { Vector } from '../replication/log/vector.ts';
 import type { LogRecord } from '../replication/types.ts';
-import { COMPACT_KEY } from './compact-key.ts';
 import type { FedEntry } from './entry-copy.ts';
+import { listLocalWrites } from './local-writes.ts';
 import { Overwritten } from './overwritten.ts';
 import { OPEN, type Admission, type Position } from './spans.ts';
 import type { Store } from './store.ts';
@@ -226,7 +225,7 @@ export class HistoryCopy {
         this.#state === 'ended' ? undefined : replica.writeQueue.apply(steps),
       );
     if (admission.shared < history.end && keyspace.state.localPrefixes.length > 0) {
-      await apply(this.#listLocalWrites(admission.shared));
+      await apply(listLocalWrites(this.#store, admission.shared));
       // After the rewind, the list has the only trace of them.
       await conflicts.file?.flush();
     }
@@ -245,20 +244,5 @@ export class HistoryCopy {
     }
     yield* history.rewind(isCopy ? 0 : shared);
     history.update({ ancestry });
-  }
-
-  /** Group rule 12: they are in no log, so nothing brings them back. */
-  #listLocalWrites(after: number): Generator<void, void> {
-    const { keyspace, conflicts, replica } = this.#store;
-    return eachEntry(keyspace.state, ({ latest }) => {
-      if (latest === null || latest.modRevision <= after || !latest.isLocal || latest.key === COMPACT_KEY)
-        return;
-      const stamp = { log: replica.log, lamport: Math.floor(latest.modRevision / (2 * limits.slots)) };
-      conflicts.addUnsalvaged(
-        latest.key,
-        latest.deleted ? null : unlessDamaged(() => latest.value, null),
-        stamp,
-      );
-    });
   }
 }

@@ -9,7 +9,10 @@ import type { CheckRevision } from '../kv/watch/source.ts';
 
 export const revisionPolicy = (replica: Replica): RevisionPolicy => ({
   get striding() {
-    return replica.revisions.striding;
+    const { striding, shared, strideFrom } = replica.revisions;
+    // After an override, two records can claim the same revision of the time when the group counted by 1.
+    const wasOverridden = replica.settlement.isUsed && strideFrom > 1 && shared!.floor > strideFrom;
+    return striding && !wasOverridden;
   },
   classify(revision) {
     const { revisions } = replica;

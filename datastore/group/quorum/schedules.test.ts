@@ -91,3 +91,37 @@ test(
     await scene.until(() => scene.roleOf(promiser) === 'follower', 10 * TIMEOUT_MS);
   }),
 );
+
+test(
+  'after an override, a revision of the other voters names no write of the tail',
+  inGroup(QUORUM, async (scene) => {
+    const { primary, followers } = scene;
+    scene.cutOff(primary);
+    expect(await scene.put(primary, 'k', 'unanswered')).toBeNull();
+    const revision = await scene.put(followers[0], 'k', 'acknowledged');
+    for (const machine of followers) scene.kill(machine);
+    await groupOf(primary).continueAlone();
+    expect(await scene.txn(primary, 'k', revision)).toBe(false);
+    expect(await scene.get(primary, 'k')).toBe('unanswered');
+  }),
+);
+
+test(
+  'learners do not evict the voters that their group needs',
+  inGroup({ ...QUORUM, sites: [5], voters: 3 }, async (scene) => {
+    const { world } = scene;
+    const [a, b, ...others] = world.machines;
+    Object.assign(world.options, { evictAfterMs: 8_000 });
+    for (const machine of others) {
+      await scene.stop(machine);
+      scene.start(machine);
+      await world.whole();
+    }
+    await scene.wait(5_000);
+    for (const machine of [a, b]) scene.kill(machine);
+    await scene.wait(20_000);
+    scene.start(a, b);
+    await scene.expectOneHistory();
+    expect(world.counters.sum('event data directory quarantined')).toBe(0);
+  }),
+);

@@ -39,6 +39,7 @@ import { incarnationOf, type LogId } from '../../replication/types.ts';
 import type { Store } from '../../store/store.ts';
 import type { DiskVerification } from './disk-verification.ts';
 import { otherPeerURLs, RemovedError, StaleDataError } from './errors.ts';
+import { isNeededVoter } from './needed-voters.ts';
 import { JOIN_ONLY_THESE } from './salvage/quarantine.ts';
 import { SecondStore } from './second-store.ts';
 
@@ -300,6 +301,8 @@ export class MembershipController implements MembershipPort, Service {
       if (id === membership.self || standing !== 'voting') continue;
       const awayMs = this.#awayMs(member);
       if (awayMs < evictAfterMs * AGREE_TO_EVICT_SHARE) continue;
+      const isAway = (other: number): boolean => this.#options.awayMs(other) >= evictAfterMs / 2;
+      if (isNeededVoter(this.#store, slot, isAway)) continue;
       evictable.push(slot);
       if (awayMs < evictAfterMs || membership.mayNotVote || !this.#majorityMisses(slot)) continue;
       // An eviction may fail merely because others come first, as after the loss of a whole site.

@@ -103,7 +103,8 @@ export async function quorumStorm(world: World): Promise<void> {
     trace.add(machine.name, `storm: ${isRunning ? name : 'revive'}`);
     counters.add(`fault quorum ${isRunning ? name : 'revive'}`);
     if (isRunning && isChange) changesLeft--;
-    await (isRunning ? { ...STEPS, ...CHANGES }[name] : revive)(world, machine);
+    const step: Step = isRunning ? { ...STEPS, ...CHANGES }[name] : revive;
+    await step(world, machine);
     await world.sleep(random.float() * random.pick([0.01, 0.05, 1, 2.5]) * plan.electionTimeoutMs);
   }
   for (const { process } of world.machines) process?.drainController?.undrain();
