@@ -1,6 +1,15 @@
 /** Import, export and the takeover of K3s, with a real replica. */
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ReplicaProcesses, get, post, put } from '../../testing/replica-processes.ts';
 import { freePort, replicaUrls, type ReplicaUrls } from '../../testing/replica-urls.ts';
@@ -129,6 +138,21 @@ describe('site init on a K3s server', () => {
     const root = server(files);
     await expect(init(root)).rejects.toThrow(message);
     expect(existsSync(join(root, 'etc/edgestore/site/settings.json'))).toBe(false);
+  });
+
+  test('K3s that has gone back to SQLite is not given the old data of the replica', async () => {
+    const root = mkdtempSync(join(processes.dir, 'root-'));
+    await init(root);
+    const database = killedKine(join(root, K3S_DB_DIR, 'state.db'), [{ name: '/registry/newer' }]);
+    rmSync(join(root, K3S_CONFIG));
+    const apply = (): Promise<number> => site(['apply', `--root=${root}`], () => {});
+    await expect(init(root)).rejects.toThrow('K3s may have gone back to SQLite');
+    await expect(apply()).rejects.toThrow('K3s may have gone back to SQLite');
+    expect(existsSync(join(root, K3S_CONFIG))).toBe(false);
+
+    renameSync(dirname(database), `${dirname(database)}.old`);
+    await apply();
+    expect(existsSync(join(root, K3S_CONFIG))).toBe(true);
   });
 
   test('K3s stays on SQLite until the copy is verified, and nothing is copied after that', async () => {

@@ -14,7 +14,15 @@ import {
   type SiteFile,
 } from './files.ts';
 import { keyFiles, type ClusterKeys } from './keys.ts';
-import { K3S_CONFIG, K3S_DB_DIR, STATE_DIR, TARGET, k3sConfig, layoutFiles } from './layouts.ts';
+import {
+  K3S_CONFIG,
+  K3S_DB_DIR,
+  K3S_STATE_DB,
+  STATE_DIR,
+  TARGET,
+  k3sConfig,
+  layoutFiles,
+} from './layouts.ts';
 import { DATA_DIR } from './programs.ts';
 import { checkSettings, type SiteSettings } from './settings.ts';
 
@@ -83,6 +91,7 @@ export class SiteInstallation {
   /** Writes all files, and starts what is not running. @throws EditedFilesError */
   install(site: SiteSettings, keys: ClusterKeys): Promise<void> {
     return this.#update(async () => {
+      if (this.exists()) this.#checkK3sUsesReplica();
       if (this.exists() && this.settings().statefulSets) this.#checkRemovals(site);
       // Before anything is saved, because this checks the flags of the replica.
       const files = [...(await keyFiles(this.root, site, keys, Date.now())), ...layoutFiles(site)];
@@ -104,6 +113,18 @@ export class SiteInstallation {
   renew(nowMs: number): Promise<void> {
     const site = this.settings();
     return this.#update(() => keyFiles(this.root, site, this.keys(), nowMs), false);
+  }
+
+  /** Writing K3s's configuration again would undo all that K3s has written to SQLite without it. */
+  #checkK3sUsesReplica(): void {
+    const { layout, isTakingOver = false } = this.settings();
+    const has = (path: string): boolean => existsSync(join(this.root, path));
+    if (layout === 'k3s' && !isTakingOver && !has(K3S_CONFIG) && has(K3S_STATE_DB))
+      throw new ConfigError(
+        `nothing was changed, because K3s may have gone back to SQLite: ${K3S_CONFIG} is missing. ` +
+          `If ${K3S_STATE_DB} has the present data, delete this site (docs/operations/sites.md), and take ` +
+          `over K3s again. If the replica has the present data, move ${K3S_DB_DIR} away, and repeat this command`,
+      );
   }
 
   /** The settings must not say that the StatefulSet controller is off while it runs. */

@@ -10,10 +10,9 @@ import { requestAdmin, type AdminTarget } from '../target.ts';
 import { readIfPresent } from './files.ts';
 import type { SiteInstallation } from './installation.ts';
 import type { ClusterKeys } from './keys.ts';
-import { K3S_CONFIG, K3S_DATA_DIR, K3S_DB_DIR, UNITS } from './layouts.ts';
+import { K3S_CONFIG, K3S_DATA_DIR, K3S_DB_DIR, K3S_STATE_DB, UNITS } from './layouts.ts';
 import { TOLERATION_SECONDS, rangesOf, type SiteSettings } from './settings.ts';
 
-const STATE_DB = `${K3S_DB_DIR}/state.db`;
 const GUIDE = 'docs/guides/moving-from-k3s.md';
 /** Where K3s and its install script keep flags and variables. */
 const SETTINGS_FILES = [
@@ -63,11 +62,11 @@ export function hasK3sOnSqlite(root: string): boolean {
     if (db !== K3S_DB_DIR && existsSync(join(root, db)))
       throw refusal(`K3s has its data in ${db} (${path}), and not in ${K3S_DB_DIR}`);
   }
-  return existsSync(join(root, STATE_DB));
+  return existsSync(join(root, K3S_STATE_DB));
 }
 
 const planOf = (site: SiteSettings): string => `This machine has a K3s server on SQLite. The takeover will:
-  1. Check ${STATE_DB}, which stays as it is.
+  1. Check ${K3S_STATE_DB}, which stays as it is.
   2. Start a replica, copy all keys into it, and compare them.
   3. Only then write ${K3S_CONFIG}. From its next start on, K3s uses the replica, and:
      - gives new Services node ports from ${rangesOf(site).nodePorts}; existing ones keep theirs,
@@ -92,9 +91,9 @@ export async function takeOverK3s(
   // K3s may have written to the replica since, so nothing must be copied again.
   if (existsSync(join(root, K3S_CONFIG))) return installation.install(finished, keys);
   // An interrupted takeover may find that K3s has been changed since.
-  if (!hasK3sOnSqlite(root)) throw new ConfigError(`${STATE_DB} is missing. See ${GUIDE}`);
+  if (!hasK3sOnSqlite(root)) throw new ConfigError(`${K3S_STATE_DB} is missing. See ${GUIDE}`);
   print(planOf(site));
-  const path = join(root, STATE_DB);
+  const path = join(root, K3S_STATE_DB);
   if (isInUse(path)) {
     const advice = 'Stop it with "systemctl stop k3s", which leaves the containers running';
     if (!dryRun) throw new ConfigError(`K3s is running. ${advice}, and run this command again`);

@@ -25,6 +25,7 @@ export const TARGET = 'edgestore-site.target';
 export const K3S_CONFIG = '/etc/rancher/k3s/config.yaml.d/50-edgestore.yaml';
 export const K3S_DATA_DIR = '/var/lib/rancher/k3s';
 export const K3S_DB_DIR = `${K3S_DATA_DIR}/server/db`;
+export const K3S_STATE_DB = `${K3S_DB_DIR}/state.db`;
 const REPLICA = 'edgestore-replica.service';
 const RENEW = 'edgestore-renew.service';
 
