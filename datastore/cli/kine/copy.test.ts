@@ -78,6 +78,14 @@ test('--resume with --prefix deletes only the keys with that prefix that kine do
   expect(values).toEqual([undefined, 'x', 'mine', undefined]);
 });
 
+test('--resume compacts the history of a store whose revision is above that of kine already', async () => {
+  await put(replica, '/h/own', 'first');
+  const { header } = await put(replica, '/h/own', 'second');
+  await importRows([{ name: '/h/new' }], '--resume', '--prefix=/h/');
+  const { message } = await post(replica, 'kv/range', { key: btoa('/h/own'), revision: header.revision });
+  expect(message).toBe('etcdserver: mvcc: required revision has been compacted');
+});
+
 test('a value that is too large fails the import, which names its key', async () => {
   const rows = [{ name: '/l/a' }, { name: '/l/large', value: Buffer.alloc(2_500_000) }];
   await expect(importRows(rows, '--prefix=/l/')).rejects.toThrow(/"\/l\/large".*--max-request-bytes/);

@@ -83,7 +83,7 @@ class KineCopy {
     const { source, target, prefix } = this.#options;
     const state = await source.state();
     const isEmpty = (await firstKey(target, withPrefix(prefix))) === null;
-    await this.#continueAbove(state.revision, isEmpty);
+    await this.#continueAbove(state.revision);
     this.#print(`${source.name} has ${state.count} keys at revision ${state.revision}; copying`);
     await this.#copy(state, isEmpty ? PACE.empty : PACE.used);
     this.#print('comparing all keys, values and leases');
@@ -96,9 +96,10 @@ class KineCopy {
     return state.revision;
   }
 
-  async #continueAbove(revision: bigint, isEmpty: boolean): Promise<void> {
+  /** Also if the target's revision is higher already: kine's watchers must not resume in another history. */
+  async #continueAbove(revision: bigint): Promise<void> {
     const { source, target, raiseRevision } = this.#options;
-    if (isEmpty || (await target.revision()) <= revision) await raiseRevision();
+    await raiseRevision();
     const raised = await target.revision();
     if (raised <= revision)
       throw new ConfigError(
