@@ -35,7 +35,7 @@ const SLOW = [
   '**/datastore/cli/site/site.test.ts',
   '**/datastore/cli/fleet/*.test.ts',
   '**/datastore/main.test.ts',
-  '**/datastore/cli/(backup|command-line|dev|environment).test.ts',
+  '**/datastore/cli/(backup|command-line|dev|environment|group).test.ts',
   '**/datastore/host/idle-memory.test.ts',
   '**/datastore/server/(cluster|damaged-journal|damaged-records|operations|other-node|serve).test.ts',
   '**/datastore/disk/journal/processes.test.ts',

@@ -34,6 +34,8 @@ async function run({ command, args: rest }: CommandLine): Promise<number> {
       return (await import('./cli/ui.ts')).ui(rest, process.env, print);
     case 'member':
       return (await import('./cli/member.ts')).member(rest, process.env, print);
+    case 'group':
+      return (await import('./cli/group.ts')).group(rest, process.env, print);
     case 'drain':
       return (await import('./cli/drain.ts')).drain(rest, process.env, print);
     case 'conflicts':

@@ -8,6 +8,7 @@ import { alarmParagraphs } from './alarm-text.ts';
 import { fetchPage, fetchStatus, type ClientCredentials, type Endpoint } from './client.ts';
 import { maxLagSeconds, parseFigures, type ReplicaFigures } from './figures.ts';
 import { helpFlag, helpOf, outputFlag, usage } from './flags.ts';
+import { groupLines, isLearner } from './group-text.ts';
 import { lagHeading, lagTable } from './lag.ts';
 import { splitTable } from './splits.ts';
 import { bytesText, textTable } from './table.ts';
@@ -23,14 +24,14 @@ const flags = {
 export const statusUsage = usage(
   'edgestore status [flags]',
   [
-    'Shows the state of each replica, and the replication lag of each pair.',
+    'Shows the state of each replica, the kind and the voters of each group, and the lag of each pair.',
     `  REVISION  only the members of a group count their revisions alike
   PEERS     connected peers / all peers
   LAG S     age in seconds of the oldest write made there that some peer does not hold on disk yet`,
     'In the table of pairs, "x" marks replicas that are not connected.',
     `
       Below the tables follow the alarms with their remedies, the details of each problem, the periods in which
-      a member of a group was its primary without a majority, and data directories that the cluster no longer
+      a member of a merging group was its primary without a majority, and data directories that the cluster no longer
       accepts.`,
     'The exit code is 1 if a replica cannot be reached or is not ready.',
   ],
@@ -136,6 +137,12 @@ const HEADER = [
   'STATE',
 ];
 
+const groupState = (name: string, group: GroupStatus): string[] => [
+  `${group.role} in group ${group.name}`,
+  ...(isLearner(name, group) ? ['learner'] : []),
+  ...(group.hasMajority === false ? [`without a ${group.kind === 'quorum' ? 'quorum' : 'majority'}`] : []),
+];
+
 function tableRow(replica: EndpointStatus): string[] {
   const { endpoint, name = '', slot, memberId = '', version = '', revision, alarms = [] } = replica;
   if (replica.error !== undefined)
@@ -153,8 +160,7 @@ function tableRow(replica: EndpointStatus): string[] {
     (replica.lagSeconds ?? 0).toFixed(1),
     [
       ready,
-      ...(replica.group ? [`${replica.group.role} in group ${replica.group.name}`] : []),
-      ...(replica.group?.hasMajority === false ? ['without a majority'] : []),
+      ...(replica.group ? groupState(name, replica.group) : []),
       ...((replica.behindSeconds ?? 0) > BEHIND_S
         ? [`${Math.round(replica.behindSeconds!)} s behind its peers`]
         : []),
@@ -166,6 +172,8 @@ function tableRow(replica: EndpointStatus): string[] {
 
 function statusText(replicas: readonly EndpointStatus[]): string {
   const parts = [textTable(HEADER, replicas.map(tableRow))];
+  const groups = groupLines(replicas.map(({ name, endpoint, group }) => ({ name: name ?? endpoint, group })));
+  if (groups.length > 0) parts.push(groups.join('\n'));
   if (replicas.some(({ links = [] }) => links.length > 0))
     parts.push(
       lagHeading,

@@ -10,6 +10,7 @@ export const commands = {
   status: 'Show the state of replicas.',
   ui: 'Show replicas, alarms, conflicts and the fleet in a browser.',
   member: 'List, add, update, remove and evict members of the cluster.',
+  group: 'Let the survivor of a quorum group go on without the others.',
   drain: 'Take a replica out of service without losing data.',
   conflicts: 'Show lost writes, and what needs a person after a reconnection.',
   check: 'Test a cluster: write at each replica and read at all others.',

@@ -15,6 +15,7 @@
  *   * GET  /admin/members                {number, members, removed}: the membership configuration
  *     POST /admin/members/evict?id=HEX   removes the log of a member, which keeps its slot; needs a majority
  *     POST /admin/members/force-remove?id=HEX[&id=…]   removes members without a majority
+ *     POST /admin/group/continue         the group's status, once this replica serves as its only voter
  *     POST /admin/raise-revision         {revision}: raises it at all replicas, so that clients list again
  *     GET  /admin/conflicts              {dropped, conflicts, needsPerson, takenBack}; values in base64
  *     GET  /admin/conflicts/lost?key=BASE64URL[&write=COUNTER]   {value, paths, current} of a lost write

@@ -61,6 +61,7 @@ export function storeFigures(parts: ReplicaParts, api: ApiServer): StoreFigures 
     alarms: alarmsOf(parts),
     serving: serving.reason === null,
     group: group?.status ?? null,
+    isLearner: group?.isLearner ?? false,
     primaryChanges: group?.primaryChanges ?? 0,
     servesWithoutMajority:
       serving.reason === null &&

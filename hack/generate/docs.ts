@@ -4,6 +4,7 @@ import { checkUsage } from '../../datastore/cli/check.ts';
 import { conflictsUsage } from '../../datastore/cli/conflicts.ts';
 import { devUsage } from '../../datastore/cli/dev.ts';
 import { drainUsage } from '../../datastore/cli/drain.ts';
+import { groupUsage } from '../../datastore/cli/group.ts';
 import { fleetUsage } from '../../datastore/cli/fleet/flags.ts';
 import { importUsage } from '../../datastore/cli/import.ts';
 import { manifestUsage } from '../../datastore/cli/manifest.ts';
@@ -25,6 +26,7 @@ export const commandUsages = {
   ui: uiUsage,
   check: checkUsage,
   member: memberUsage,
+  group: groupUsage,
   drain: drainUsage,
   conflicts: conflictsUsage,
   snapshot: snapshotUsage,

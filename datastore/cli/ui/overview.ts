@@ -3,6 +3,8 @@
 export interface Overview {
   readonly title: string;
   readonly replicas: readonly ReplicaView[];
+  /** Sentences with the kind and the voters of each group. */
+  readonly groups?: readonly string[] | undefined;
   readonly alarms: readonly AlarmView[];
   readonly conflicts: ConflictsView;
   /** The periods in which a member of a group was its primary without a majority. */
@@ -23,6 +25,7 @@ export interface ReplicaView {
   readonly version?: string | undefined;
   readonly group?: string | undefined;
   readonly isPrimary?: boolean | undefined;
+  readonly isLearner?: boolean | undefined;
   readonly links: readonly LinkView[];
 }
 

@@ -46,6 +46,7 @@ async function reportOf(target: AdminTarget, last: ReplicaReport | undefined): P
       state: reason === null ? 'ready' : 'not ready',
       reason: reason ?? undefined,
       group: group?.name,
+      groupStatus: group,
       isPrimary: group?.role === 'primary',
       links: peers.map(({ name: peer, connected, lagSeconds }) => ({ peer, connected, lagSeconds })),
       alarms,

@@ -312,12 +312,13 @@ export const metricDefinitions = {
   ...grouped('Server', {
     etcd_server_has_leader: [
       'gauge',
-      '1 while this replica serves clients and, if it is in a group, knows a primary and reaches a majority of the members.',
+      '1 while this replica serves clients and, if it is in a group, knows a primary and reaches a majority of the members. In a quorum group, only the voters count.',
     ],
     etcd_server_is_leader: [
       'gauge',
       '1 at the primary of a group, and at a serving replica without a group.',
     ],
+    etcd_server_is_learner: ['gauge', '1 at a member of a quorum group that does not vote.'],
     etcd_server_leader_changes_seen_total: ['counter', 'Times that this replica has got a new primary.'],
     edgestore_group_members: [
       'gauge',
@@ -327,10 +328,10 @@ export const metricDefinitions = {
       'gauge',
       'Members of the group that were heard within the election timeout.',
     ],
-    edgestore_group_split: ['gauge', '1 while a member of the group has crashed or is cut off.'],
+    edgestore_group_split: ['gauge', '1 while a member of a merging group has crashed or is cut off.'],
     edgestore_group_serving_without_majority: [
       'gauge',
-      '1 while this replica serves clients, although it reaches no majority of its group.',
+      '1 while this replica serves clients, although it reaches no majority of its merging group.',
     ],
     edgestore_group_recent_splits: [
       'gauge',

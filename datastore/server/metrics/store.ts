@@ -33,6 +33,7 @@ export interface StoreFigures {
   readonly alarms: readonly string[];
   readonly serving: boolean;
   readonly group?: GroupStatus | null;
+  readonly isLearner?: boolean;
   readonly primaryChanges?: number;
   readonly servesWithoutMajority?: boolean;
   readonly recentSplits?: number;
@@ -72,6 +73,7 @@ const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => n
   etcd_server_has_leader: ({ serving, group }) =>
     Number(serving && group?.primary !== null && group?.hasMajority !== false),
   etcd_server_is_leader: ({ serving, group }) => Number(group ? group.role === 'primary' : serving),
+  etcd_server_is_learner: ({ isLearner = false }) => Number(isLearner),
   etcd_server_leader_changes_seen_total: ({ primaryChanges = 0 }) => primaryChanges,
   edgestore_group_members: ({ group }) => group?.members.length ?? 0,
   edgestore_group_members_in_reach: ({ group }) =>

@@ -25,14 +25,14 @@ async function chooseSite(name: string): Promise<void> {
   document.querySelector('[aria-label=Conflicts]')?.scrollIntoView();
 }
 
-const sections = ({ replicas, demo, alarms, fleet, splits, conflicts }: Overview): ComponentChild =>
+const sections = ({ replicas, groups, demo, alarms, fleet, splits, conflicts }: Overview): ComponentChild =>
   h(
     'main',
     { class: failure === null ? '' : 'stale' },
     h(
       'div',
       { class: 'columns' },
-      replicasSection(replicas),
+      replicasSection(replicas, groups),
       h('div', null, demo && h(Demo, { demo, refresh }), alarmsSection(alarms, replicas)),
     ),
     fleet && h(Fleet, { fleet, chooseSite }),

@@ -59,14 +59,14 @@ function link(a: Placed, b: Placed, isLabelled: boolean): ComponentChild {
 const fitting = (name: string): string =>
   name.length > NAME_LENGTH_MAX ? `…${name.slice(1 - NAME_LENGTH_MAX)}` : name;
 
-const box = ({ name, state, isPrimary, x, y }: Placed): ComponentChild =>
+const box = ({ name, state, isPrimary, isLearner, x, y }: Placed): ComponentChild =>
   h(
     'g',
     { class: `replica ${TONES[state]}`, transform: `translate(${x} ${y})` },
     h('title', null, name),
     h('rect', { x: -BOX.width / 2, y: -BOX.height / 2, rx: 9, ...BOX }),
     h('text', { y: -3, class: 'name' }, fitting(name)),
-    h('text', { y: 14 }, isPrimary ? `primary, ${state}` : state),
+    h('text', { y: 14 }, isPrimary ? `primary, ${state}` : isLearner ? `learner, ${state}` : state),
   );
 
 function band(group: string, members: readonly Placed[]): ComponentChild {
@@ -98,13 +98,17 @@ function picture(replicas: readonly ReplicaView[]): ComponentChild {
   );
 }
 
-export function replicasSection(replicas: readonly ReplicaView[]): ComponentChild {
+export function replicasSection(
+  replicas: readonly ReplicaView[],
+  groups: readonly string[] = [],
+): ComponentChild {
   if (replicas.length === 0) return section('Replicas', remark('There is no replica.'));
   const troubled = replicas.filter(({ state }) => state !== 'ready');
   const versions = new Set(replicas.flatMap(({ version }) => version ?? []));
   return section(
     'Replicas',
     picture(replicas),
+    groups.map((line) => remark(line)),
     troubled.length > 0 &&
       table(
         ['Replica', 'State', 'Reason'],
