@@ -32,13 +32,13 @@ function alive(pid: number): boolean {
 
 const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 20));
 
-async function start(): Promise<{
+async function start(...flags: string[]): Promise<{
   urls: string[];
   pids: number[];
   output: () => string;
   ended: Promise<number | null>;
 }> {
-  const child = spawn(process.execPath, ['datastore/main.ts', 'dev', '--data-dir', folder], {
+  const child = spawn(process.execPath, ['datastore/main.ts', 'dev', '--data-dir', folder, ...flags], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   dev = child;
@@ -99,4 +99,16 @@ test('the cluster survives the loss of a replica, and a restart has all data', a
   dev?.kill('SIGKILL');
   await second.ended;
   for (const pid of second.pids) while (alive(pid)) await pause();
+}, 120_000);
+
+test('--group makes a quorum group, which stops without most of its members', async () => {
+  const ports: [number, number][] = [];
+  while (ports.length < 2) ports.push([await freePort(), await freePort()]);
+  await planReplicas(folder, ports);
+  const { urls, pids, output } = await start('--replicas=2', '--group=main');
+  expect(output()).toContain('It is a quorum group');
+  expect(await put(urls[1], 'hello', 'world')).toMatchObject({ header: { revision: '2' } });
+
+  process.kill(pids[1]!, 'SIGKILL');
+  while ((await fetch(`${urls[0]}/readyz`)).ok) await pause();
 }, 120_000);

@@ -48,6 +48,11 @@ const flags = {
     value: 'NAME',
     help: 'Make the replicas a group, which clients can use as one etcd.',
   },
+  'without-quorum': {
+    type: 'string',
+    value: 'stop|continue',
+    help: 'With --group: stop makes it a quorum group, and continue a merging group. Default: stop.',
+  },
   ...helpFlag,
 } as const;
 
@@ -56,8 +61,8 @@ export const devUsage = usage(
   [
     `
       Runs a cluster on this machine until Ctrl-C. Clients connect to ${LOOPBACK}, ports 2379, 22379, 32379
-      and so on; other ports are chosen if these are in use. It also serves the page of "edgestore ui", with
-      buttons that disconnect a replica and provoke a merge.`,
+      and so on; other ports are chosen if these are in use. It also serves the page of "edgestore ui".
+      Except for a quorum group, that page has buttons that disconnect a replica and provoke a merge.`,
   ],
   flags,
 );
@@ -139,7 +144,7 @@ function startProcess(
   replica: DevReplica,
   all: readonly DevReplica[],
   directory: string,
-  group: string | undefined,
+  groupFlags: readonly string[],
 ): RunningProcess {
   const clientUrl = `http://${LOOPBACK}:${replica.clientPort}`;
   const peerUrl = ({ peerPort }: DevReplica): string => `http://${LOOPBACK}:${peerPort}`;
@@ -160,7 +165,7 @@ function startProcess(
       `--initial-advertise-peer-urls=${peerUrl(replica)}`,
       `--initial-cluster=${all.map((other) => `${other.name}=${peerUrl(other)}`).join(',')}`,
       '--initial-cluster-token=dev',
-      ...(group === undefined ? [] : [`--group=${group}`]),
+      ...groupFlags,
     ],
     // Detached, so that Ctrl-C reaches only this process, which then stops the replicas in order. They also
     // stop when the IPC channel closes, because this process was killed.
@@ -203,8 +208,12 @@ export const ownCommand = (): string =>
     ? 'edgestore'
     : 'npm run --silent edgestore --';
 
-/** The page of `edgestore ui`, with buttons if there is a replica to disconnect from. */
-function serveDemo(replicas: readonly DevReplica[], children: readonly ChildProcess[]): Promise<PageServer> {
+/** The page of `edgestore ui`. @param canMerge whether it gets the buttons that provoke a merge */
+function serveDemo(
+  replicas: readonly DevReplica[],
+  children: readonly ChildProcess[],
+  canMerge: boolean,
+): Promise<PageServer> {
   const places = replicas.map(({ name, clientPort }, i) => ({
     name,
     target: localTarget(clientPort),
@@ -217,7 +226,7 @@ function serveDemo(replicas: readonly DevReplica[], children: readonly ChildProc
     },
   }));
   const overview = storeOverview(places.map(({ target }) => target));
-  return servePage({ port: 0, overview, demo: places.length > 1 ? new MergeDemo(places) : undefined });
+  return servePage({ port: 0, overview, demo: canMerge ? new MergeDemo(places) : undefined });
 }
 
 function welcome(
@@ -225,6 +234,7 @@ function welcome(
   processes: readonly RunningProcess[],
   directory: string,
   pageUrl: string,
+  hasQuorum: boolean,
 ): string {
   const endpoints = replicas.map(({ clientPort }) => `${LOOPBACK}:${clientPort}`);
   const shown = printable(relative('', directory).startsWith('..') ? directory : relative('', directory));
@@ -234,13 +244,16 @@ function welcome(
   );
   const [first = '', second = first] = endpoints;
   const count = replicas.length === 1 ? '1 replica' : `${replicas.length} replicas`;
+  const kind = hasQuorum
+    ? 'It is a quorum group: as with etcd, it serves while most of its members run.'
+    : 'Each replica accepts reads and writes on its own, even while it cannot reach the others.';
   return `
 EdgeStore is running with ${count}. It is a datastore with the etcd v3 API.
-Each replica accepts reads and writes on its own, even while it cannot reach the others.
+${kind}
 
 ${rows.join('\n')}
 
-${replicas.length > 1 ? 'Disconnect a replica and watch a merge' : 'See it'} in your browser:
+${replicas.length > 1 && !hasQuorum ? 'Disconnect a replica and watch a merge' : 'See it'} in your browser:
 
   ${pageUrl}
 
@@ -258,7 +271,7 @@ Show the state of the replicas:
 
   ${ownCommand()} status --endpoints ${endpoints.join(',')}
 
-To see a failure, kill a replica by its pid: the others keep working. Ctrl-C stops all replicas.
+To see a failure, kill a replica by its pid${hasQuorum ? '' : ': the others keep working'}. Ctrl-C stops all replicas.
 The data stays in ${shown}, and the next start continues with it.
 `;
 }
@@ -280,10 +293,17 @@ export async function dev(
   const count = Number(values.replicas);
   if (!Number.isInteger(count) || count < 1 || count > 5)
     throw new ConfigError(`--replicas must be 1 to 5, not ${values.replicas}`);
+  const { group, 'without-quorum': withoutQuorum = 'stop' } = values;
+  if (withoutQuorum !== 'stop' && withoutQuorum !== 'continue')
+    throw new ConfigError(`--without-quorum must be stop or continue, not ${withoutQuorum}`);
+  if (!group && values['without-quorum'] !== undefined)
+    throw new ConfigError('--without-quorum needs --group');
+  const groupFlags = group ? [`--group=${group}`, `--without-quorum=${withoutQuorum}`] : [];
+  const hasQuorum = Boolean(group) && withoutQuorum === 'stop';
   const directory = resolve(values['data-dir']);
   const replicas = await planReplicas(directory, DEFAULT_PORTS.slice(0, count));
   const processes = replicas.map((replica) =>
-    startProcess(program, replica, replicas, directory, values.group),
+    startProcess(program, replica, replicas, directory, groupFlags),
   );
   const children = processes.map(({ child }) => child);
   process.on('exit', () => children.forEach((child) => child.kill('SIGKILL')));
@@ -298,8 +318,8 @@ export async function dev(
     throw error;
   }
   if (event === 'ready') {
-    const page = await serveDemo(replicas, children);
-    print(welcome(replicas, processes, directory, page.url));
+    const page = await serveDemo(replicas, children, count > 1 && !hasQuorum);
+    print(welcome(replicas, processes, directory, page.url, hasQuorum));
     children.forEach((child, i) =>
       child.once('exit', (code, signal) =>
         print(
