@@ -132,9 +132,9 @@ tests:
             exp_annotations:
               summary: A replica is disconnected from a peer.
               description:
-                '10.0.0.1:2379 has been disconnected from n2 for 5 minutes. Both keep serving reads and
-                writes. Their writes reach each other through other replicas, or once they are connected
-                again.'
+                '10.0.0.1:2379 has been disconnected from n2 for 5 minutes. Writes pass between them through
+                other replicas, or once they are connected again. A quorum group stops if it loses most of its
+                voters.'
               runbook_url: https://edgestore.dev/docs/runbooks/PeerDisconnected.md
 
   - name: ReplicaNotServing, but not while draining
@@ -153,10 +153,10 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, namespace: ns, job: j, instance: a-0 }
             exp_annotations:
-              summary: A replica rejects all requests.
+              summary: A replica does not serve its clients.
               description:
-                'ns/a-0 has rejected all requests of clients for 5 minutes, although it is not being drained.
-                Until it serves again, they must use another replica.'
+                'ns/a-0 has not served for 5 minutes, although it is not being drained. Its clients must use
+                another replica. If its group has lost its quorum, no member takes writes.'
               runbook_url: https://edgestore.dev/docs/runbooks/ReplicaNotServing.md
 
   - name: ReplicationLagHigh only for a connected peer; OnlyOneCopy

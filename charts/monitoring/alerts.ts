@@ -44,10 +44,10 @@ export const alerts: readonly Alert[] = [
     value: 'etcd_server_has_leader',
     condition: '== 0',
     where: '(edgestore_drain_state == 0 unless edgestore_group_serving_without_majority == 1)',
-    summary: 'A replica rejects all requests.',
+    summary: 'A replica does not serve its clients.',
     description:
-      `${REPLICA} has rejected all requests of clients for 5 minutes, although it is not being drained. ` +
-      'Until it serves again, they must use another replica.',
+      `${REPLICA} has not served for 5 minutes, although it is not being drained. Its clients must use another ` +
+      'replica. If its group has lost its quorum, no member takes writes.',
   },
   {
     name: 'PeerDisconnected',
@@ -58,8 +58,8 @@ export const alerts: readonly Alert[] = [
     condition: '== 0',
     summary: 'A replica is disconnected from a peer.',
     description:
-      `${REPLICA} has been disconnected from {{ $labels.peer }} for 5 minutes. Both keep serving reads and ` +
-      'writes. Their writes reach each other through other replicas, or once they are connected again.',
+      `${REPLICA} has been disconnected from {{ $labels.peer }} for 5 minutes. Writes pass between them through ` +
+      'other replicas, or once they are connected again. A quorum group stops if it loses most of its voters.',
   },
   {
     name: 'GroupSplit',

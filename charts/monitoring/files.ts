@@ -57,8 +57,9 @@ Each alert has a runbook. [Monitoring](../operations/monitoring.md) says how to 
 
 ${[...names].map((name) => `- [${name}](${name}.md)`).join('\n')}
 
-A store goes on without a majority, so most alerts indicate reduced redundancy, and not that requests fail.
-[ReplicaNotServing](ReplicaNotServing.md) and [EdgeStoreNoPrimary](EdgeStoreNoPrimary.md) mean that they do.
+Most alerts indicate reduced redundancy, and not that requests fail. [ReplicaNotServing](ReplicaNotServing.md)
+and [EdgeStoreNoPrimary](EdgeStoreNoPrimary.md) mean that they do, for example in a group that has
+[lost its quorum](../groups.md#without-a-quorum).
 
 ## Commands
 

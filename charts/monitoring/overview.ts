@@ -112,7 +112,7 @@ export const overview: Dashboard = {
         lines(
           'Lost contact',
           'none',
-          '1 while the replica misses a member of its group, which has crashed or is cut off.',
+          '1 while the replica misses a member of its merging group, which has crashed or is cut off.',
           { '{{instance}}': sumOf('edgestore_group_split') },
         ),
       ],

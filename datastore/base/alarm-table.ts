@@ -30,15 +30,16 @@ const alarmTable = {
   },
   groupSplit: {
     meaning: `
-      A member of this replica's group has crashed or is cut off. If it still runs, it may accept writes and
-      grant locks by itself.`,
+      A member of this replica's merging group has crashed or is cut off. If it still runs, it may accept
+      writes and grant locks by itself.`,
     remedy: 'Restore the network, or start or remove the member. Then check "edgestore conflicts".',
     runbook: 'docs/runbooks/GroupSplit.md',
   },
   groupSettings: {
     meaning: `
-      The members of this replica's group differ in --write-acks or --election-timeout. The group is only as
-      safe as its member with the lowest --write-acks.`,
+      The members of this replica's group differ in --without-quorum, --group-voters, --write-acks or
+      --election-timeout. The group keeps its kind and its number of voters until all members agree. A merging
+      group is only as safe as its member with the lowest --write-acks.`,
     remedy: 'Restart the members that "edgestore status" names with the values of the others.',
     runbook: 'docs/groups.md#starting-a-group',
   },
@@ -47,8 +48,8 @@ const alarmTable = {
       Clients use near replicas as one etcd, although these are no group: several times within ten minutes,
       they have brought one replica the revisions of another, or lost a conditional write.`,
     remedy: `
-      Give the replicas the same --group (on Kubernetes, set spec.group), or connect all clients to one of
-      them.`,
+      Give the replicas the same --group and --without-quorum=stop (on Kubernetes, set spec.group and
+      spec.withoutQuorum), or connect all clients to one of them.`,
     runbook: 'docs/groups.md',
   },
   damagedRecords: {

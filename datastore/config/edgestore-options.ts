@@ -146,6 +146,7 @@ export const edgestoreOptions = {
       help: `
         Name of this replica's group. Replicas with the same name that reach each other act as one etcd:
         revisions are equal, compare-and-swap, locks and leases are exact, and a watch resumes at any of them.
+        For that to hold under all faults, add --without-quorum=stop.
         Group only replicas that are near each other, because each write waits for a second one. Default: the
         replica has a history of its own.`,
     },
@@ -209,7 +210,8 @@ export const edgestoreOptions = {
       default: '1',
       help: `
         Number of replicas, including this one, that must durably hold a write before it is acknowledged. If
-        too few replicas respond in time, the client gets an error, but the write is not undone.`,
+        too few replicas respond in time, the client gets an error, but the write is not undone. A quorum
+        group needs no such flag, because its writes wait for a majority of the voters.`,
     },
     merge: {
       name: 'merge',

@@ -8,8 +8,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: A replica rejects all requests.
-          description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} has rejected all requests of clients for 5 minutes, although it is not being drained. Until it serves again, they must use another replica.'
+          summary: A replica does not serve its clients.
+          description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} has not served for 5 minutes, although it is not being drained. Its clients must use another replica. If its group has lost its quorum, no member takes writes.'
           runbook_url: https://edgestore.dev/docs/runbooks/ReplicaNotServing.md
       - alert: PeerDisconnected
         expr: edgestore_peer_connected == 0
@@ -18,7 +18,7 @@ groups:
           severity: warning
         annotations:
           summary: A replica is disconnected from a peer.
-          description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} has been disconnected from {{ $labels.peer }} for 5 minutes. Both keep serving reads and writes. Their writes reach each other through other replicas, or once they are connected again.'
+          description: '{{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} has been disconnected from {{ $labels.peer }} for 5 minutes. Writes pass between them through other replicas, or once they are connected again. A quorum group stops if it loses most of its voters.'
           runbook_url: https://edgestore.dev/docs/runbooks/PeerDisconnected.md
       - alert: GroupSplit
         expr: edgestore_group_split == 1
