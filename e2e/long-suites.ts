@@ -254,7 +254,7 @@ export const longSuites: readonly Suite[] = [
   ),
   suite(
     'docs/kubeadm',
-    'kubeadm with two kubelets: the move from etcd, join, failover, upgrade, reset, and the move back',
+    'kubeadm with two kubelets: the move from etcd, join, a frozen voter, upgrade, reset, and the move back',
     ['e2e/guides/main.ts', '--only', 'kubeadm'],
     30,
     { tools: ['etcd', 'k8s', 'kubelet', 'kubeadm'], debian: ['containers'], root: true, long: true },

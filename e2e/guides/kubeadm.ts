@@ -89,15 +89,17 @@ export const runWithoutKubelet = (show: boolean): Promise<string> =>
     return await runGuide({ name: 'moving-from-etcd', machines: nodes, actions, show });
   });
 
-/** Freezes the replica of one node. The other node must go on, and both must then show the same object. */
-async function failOver(from: Machine, to: Machine): Promise<void> {
+/** Freezes one of the two voters. The other node must take no write until it is back, and then both must agree. */
+async function freeze(from: Machine, to: Machine): Promise<void> {
   const kubectl = (node: Machine): string =>
     `kubectl --server https://${node.name}:6443 --request-timeout 5s`;
   const object = `configmap without-${from.name}`;
   const pid = /pid=(\d+)/.exec(await from.mustRun("ss -Hltnp 'sport = :2380'"))![1];
   await from.mustRun(`kill -STOP ${pid}`);
-  await untilSucceeds(to, `${kubectl(to)} create ${object} || ${kubectl(to)} get ${object}`);
+  const alone = await to.run(`${kubectl(to)} create ${object}`, WITHIN_S);
   await from.mustRun(`kill -CONT ${pid}`);
+  assert.notEqual(alone.code, 0, 'a write has succeeded without a quorum');
+  await untilSucceeds(to, `${kubectl(to)} create ${object} || ${kubectl(to)} get ${object}`);
   await untilSucceeds(from, `${kubectl(from)} get ${object}`);
   const shownAt = (node: Machine): Promise<string> => node.mustRun(`${kubectl(node)} get ${object} -o yaml`);
   assert.equal(await shownAt(from), await shownAt(to));
@@ -134,7 +136,7 @@ export async function runWithKubelets(show: boolean): Promise<string> {
         ...certificateChecks(nodes),
         kubelets: async (name) => (count += await runGuide({ name, machines: nodes, actions, show })),
         line: async () => second.mustRun(`JOIN='${(await first.mustRun('echo $JOIN')).trim()}'`),
-        failover: (from, to) => failOver(nodes[from as keyof Nodes], nodes[to as keyof Nodes]),
+        freeze: (from, to) => freeze(nodes[from as keyof Nodes], nodes[to as keyof Nodes]),
         // kubeadm would otherwise run a Job before an upgrade, which needs a pod network.
         cordon: () =>
           first.mustRun(
