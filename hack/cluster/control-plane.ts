@@ -42,7 +42,7 @@ export function storeCommands(settings: Settings): Command[] {
       `--listen-peer-urls=${peers[i]}`,
       `--initial-advertise-peer-urls=${peers[i]}`,
       `--initial-cluster=${peers.map((peer, member) => `store-${member}=${peer}`).join()}`,
-      ...(store === 'group' ? ['--group=main'] : []),
+      ...(store === 'group' ? ['--group=main', '--without-quorum=stop'] : []),
     ];
     return store === 'etcd'
       ? { name, command: tool('etcd'), args: [...flags, '--logger', 'zap', '--log-level', 'warn'] }
