@@ -6,6 +6,7 @@ import { devUsage } from '../../datastore/cli/dev.ts';
 import { drainUsage } from '../../datastore/cli/drain.ts';
 import { exportUsage } from '../../datastore/cli/export.ts';
 import { fleetUsage } from '../../datastore/cli/fleet/flags.ts';
+import { groupUsage } from '../../datastore/cli/group.ts';
 import { importUsage } from '../../datastore/cli/import.ts';
 import { manifestUsage } from '../../datastore/cli/manifest.ts';
 import { memberUsage } from '../../datastore/cli/member.ts';
@@ -26,6 +27,7 @@ export const commandUsages = {
   ui: uiUsage,
   check: checkUsage,
   member: memberUsage,
+  group: groupUsage,
   drain: drainUsage,
   conflicts: conflictsUsage,
   snapshot: snapshotUsage,
