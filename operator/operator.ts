@@ -49,7 +49,7 @@ export async function runOperator(settings: OperatorSettings): Promise<number> {
   const random = nodeRandom;
   const log = jsonLog({ clock, level: settings.logLevel });
   const metrics = createMetrics(true);
-  const connection = await connect(settings.kubeconfig, clock);
+  const connection = await connect(settings.kubeconfig);
   const host = new URL(connection.server).host;
   const client = createClient(connection, `edgestore-operator/${EDGESTORE_VERSION}`, (method, code) =>
     metrics.requests.inc({ method, code, host }),

@@ -1,7 +1,6 @@
 /** The command line of the plugin, and what all of its commands need. */
 import { parseArgs } from 'node:util';
 import { printableLines } from '../../datastore/base/printable.ts';
-import { nodeClock } from '../../datastore/host/node-clock.ts';
 import { CONTAINER } from '../desired/names.ts';
 import { connectLikeKubectl } from '../runtime/connection.ts';
 
@@ -49,7 +48,7 @@ export interface KubectlTarget {
 
 /** The cluster and the namespace that kubectl would use with these flags. */
 export async function targetOf(flags: PluginFlags): Promise<KubectlTarget> {
-  const connection = await connectLikeKubectl(flags, nodeClock);
+  const connection = await connectLikeKubectl(flags);
   return { connection, namespace: flags.namespace || connection.namespace || 'default' };
 }
 

@@ -1,10 +1,13 @@
-/** Requests to an apiserver: JSON over HTTP/1.1, with plain objects. */
+/**
+ * Requests to an apiserver, with plain objects. The generated clients of @kubernetes/client-node drop the
+ * fields that they do not know, so requests use only its agent and credentials.
+ */
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { V1Status } from '@kubernetes/client-node';
 import type { Timer } from '../../datastore/host/host.ts';
 import { nodeClock } from '../../datastore/host/node-clock.ts';
-import type { ApiserverConnection } from './apiserver-connection.ts';
+import type { ApiserverConnection, QueryParameters, WatchRequest } from './apiserver-connection.ts';
 import type { KubeObject } from './objects.ts';
 
 /** A response of the apiserver with a status code other than 2xx. */
@@ -31,8 +34,6 @@ export const isExpired = (error: unknown): boolean =>
   error instanceof ApiError &&
   (error.status === 410 || error.reason === 'Expired' || error.reason === 'Gone');
 
-export type QueryParameters = Readonly<Record<string, string | number | boolean | undefined>>;
-
 export interface ApiRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly path: string;
@@ -46,19 +47,11 @@ export interface ApiRequest {
 export interface KubeClient {
   /** @throws ApiError, or a network error */
   call(request: ApiRequest): Promise<KubeObject>;
-  /**
-   * The events of a watch. Ends when the server ends the watch; throws if the connection breaks or delivers
-   * nothing for `silenceMs`.
-   */
-  stream(
-    path: string,
-    query: QueryParameters,
-    silenceMs: number,
-    signal: AbortSignal,
-  ): AsyncIterable<unknown>;
+  /** Resolves when the server ends the watch. @throws ApiError, or a network error */
+  watch(request: WatchRequest): Promise<void>;
 }
 
-const REQUEST_TIMEOUT_MS = 30_000;
+export const REQUEST_TIMEOUT_MS = 30_000;
 const RESPONSE_BYTES_MAX = 256 * 1_048_576;
 
 function withQuery(path: string, query: QueryParameters = {}): string {
@@ -106,37 +99,40 @@ export function createClient(
   userAgent: string,
   onResponse: (method: string, code: string) => void = () => {},
 ): KubeClient {
-  const send = async (
-    method: string,
-    path: string,
-    headers: Record<string, string>,
-    body: string | undefined,
-    signal: AbortSignal,
-    headersWithinMs = REQUEST_TIMEOUT_MS,
-  ): Promise<IncomingMessage> => {
+  const send = async ({
+    method,
+    path,
+    query,
+    body,
+    contentType,
+    signal,
+  }: ApiRequest): Promise<IncomingMessage> => {
     const credentials = await connection.headers();
-    let timer: Timer | undefined;
+    const text = body === undefined ? undefined : JSON.stringify(body);
+    const content =
+      text === undefined
+        ? {}
+        : { 'content-type': contentType ?? 'application/json', 'content-length': Buffer.byteLength(text) };
+    const timeout = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
     const options = {
       method,
       agent: connection.agent as never,
-      signal,
-      headers: { accept: 'application/json', 'user-agent': userAgent, ...headers, ...credentials },
+      signal: signal === undefined ? timeout : AbortSignal.any([timeout, signal]),
+      headers: { accept: 'application/json', 'user-agent': userAgent, ...content, ...credentials },
     };
+    let timer: Timer | undefined;
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
         const request = (connection.server.startsWith('http:') ? httpRequest : httpsRequest)(
-          connection.server + path,
+          connection.server + withQuery(path, query),
           options,
           resolve,
         );
-        request.on('error', reject);
-        request.end(body);
-        timer = nodeClock.after(headersWithinMs, () => {
-          const error = new Error(`no response from the apiserver for ${headersWithinMs / 1_000} s`);
-          // A request that still waits for its connection emits no error when it is destroyed.
-          reject(error);
-          request.destroy(error);
-        });
+        request.on('error', reject).end(text);
+        // A request that still waits for its connection emits no error when it is aborted.
+        timer = nodeClock.after(REQUEST_TIMEOUT_MS, () =>
+          reject(new Error(`no response from the apiserver for ${REQUEST_TIMEOUT_MS / 1_000} s`)),
+        );
       });
       onResponse(method, String(response.statusCode));
       return response;
@@ -148,46 +144,23 @@ export function createClient(
     }
   };
   return {
-    async call({ method, path, query, body, contentType, signal }) {
-      const timeout = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
-      const text = body === undefined ? undefined : JSON.stringify(body);
-      const headers =
-        text === undefined
-          ? {}
-          : {
-              'content-type': contentType ?? 'application/json',
-              'content-length': String(Buffer.byteLength(text)),
-            };
-      const response = await send(
-        method,
-        withQuery(path, query),
-        headers,
-        text,
-        signal === undefined ? timeout : AbortSignal.any([timeout, signal]),
-      );
-      const responseText = await readAll(response);
+    async call(request) {
+      const response = await send(request);
+      const text = await readAll(response);
       const code = response.statusCode ?? 0;
-      if (code < 200 || code > 299) throw errorFrom(code, responseText, response.headers['retry-after']);
-      return JSON.parse(responseText) as KubeObject;
+      if (code < 200 || code > 299) throw errorFrom(code, text, response.headers['retry-after']);
+      return JSON.parse(text) as KubeObject;
     },
-    async *stream(path, query, silenceMs, signal) {
-      const headersWithinMs = Math.min(silenceMs, REQUEST_TIMEOUT_MS);
-      const response = await send('GET', withQuery(path, query), {}, undefined, signal, headersWithinMs);
-      response.setTimeout(silenceMs, () =>
-        response.destroy(new Error(`no data on the watch for ${silenceMs / 1_000} s`)),
-      );
-      const code = response.statusCode ?? 0;
-      if (code !== 200) throw errorFrom(code, await readAll(response), response.headers['retry-after']);
-      response.setEncoding('utf8');
-      let rest = '';
-      for await (const chunk of response as AsyncIterable<string>) {
-        rest += chunk;
-        let from = 0;
-        for (let end = rest.indexOf('\n'); end >= 0; end = rest.indexOf('\n', from)) {
-          if (end > from) yield JSON.parse(rest.slice(from, end)) as unknown;
-          from = end + 1;
-        }
-        rest = rest.slice(from);
+    async watch(request) {
+      let isOpen = false;
+      try {
+        await connection.watch(request, userAgent, () => {
+          isOpen = true;
+          onResponse('GET', '200');
+        });
+      } catch (error) {
+        if (!isOpen) onResponse('GET', error instanceof ApiError ? String(error.status) : '<error>');
+        throw error;
       }
     },
   };

@@ -1,9 +1,7 @@
 /** Finds the apiserver: through the service account of the pod, or through a kubeconfig. */
 import { existsSync, readFileSync } from 'node:fs';
-import { Agent } from 'node:https';
 import { delimiter } from 'node:path';
-import type { Clock } from '../../datastore/host/host.ts';
-import { AGENT_OPTIONS, type ApiserverConnection, type ServiceAccount } from './apiserver-connection.ts';
+import type { ApiserverConnection, ServiceAccount } from './apiserver-connection.ts';
 import {
   chooseContext,
   kubeconfigPaths,
@@ -25,59 +23,40 @@ export function accountOf(token: string): ServiceAccount | undefined {
 }
 
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
-const TOKEN_REREAD_MS = 60_000;
+
+/** Loaded late, so that the help of the plugin does not wait for the Kubernetes client. */
+const library = (): Promise<typeof import('./kubeconfig-connection.ts')> =>
+  import('./kubeconfig-connection.ts');
 
 const inPod = (): boolean =>
   Boolean(process.env['KUBERNETES_SERVICE_HOST']) && existsSync(`${SERVICE_ACCOUNT}/token`);
+
+async function inCluster(): Promise<ApiserverConnection> {
+  const connection = await (await library()).connectInCluster();
+  return { ...connection, account: accountOf(readFileSync(`${SERVICE_ACCOUNT}/token`, 'utf8')) };
+}
 
 const podNamespace = (): string | undefined =>
   existsSync(`${SERVICE_ACCOUNT}/namespace`)
     ? readFileSync(`${SERVICE_ACCOUNT}/namespace`, 'utf8').trim()
     : undefined;
 
-function inCluster(clock: Clock): ApiserverConnection {
-  const host = process.env['KUBERNETES_SERVICE_HOST'] ?? '';
-  const port = process.env['KUBERNETES_SERVICE_PORT'] ?? '443';
-  let token = '';
-  let readAt = -Infinity;
-  return {
-    server: `https://${host.includes(':') ? `[${host}]` : host}:${port}`,
-    agent: new Agent({
-      ...AGENT_OPTIONS,
-      ca: readFileSync(`${SERVICE_ACCOUNT}/ca.crt`),
-      allowPartialTrustChain: true,
-    }),
-    namespace: podNamespace(),
-    account: accountOf(readFileSync(`${SERVICE_ACCOUNT}/token`, 'utf8')),
-    headers() {
-      if (clock.monotonicMs() - readAt > TOKEN_REREAD_MS) {
-        token = readFileSync(`${SERVICE_ACCOUNT}/token`, 'utf8').trim();
-        readAt = clock.monotonicMs();
-      }
-      return Promise.resolve({ authorization: `Bearer ${token}` });
-    },
-  };
-}
-
 /** The cluster, user and namespace that kubectl would use. In a pod, too, a kubeconfig comes first. */
 export async function connectLikeKubectl(
   flags: KubeconfigFlags,
-  clock: Clock,
   environment: Environment = process.env,
 ): Promise<ApiserverConnection> {
   const chosen = chooseContext(flags, environment);
   const ownNamespace = inPod() ? environment['POD_NAMESPACE'] || podNamespace() : undefined;
   if (chosen !== undefined) {
-    const { connectWith } = await import('./kubeconfig-connection.ts');
+    const { connectWith } = await library();
     return connectWith({ ...chosen, namespace: chosen.namespace ?? ownNamespace }, environment);
   }
-  if (inPod() && !flags.kubeconfig) return { ...inCluster(clock), namespace: ownNamespace };
+  if (inPod() && !flags.kubeconfig) return { ...(await inCluster()), namespace: ownNamespace };
   const paths = kubeconfigPaths(flags, environment).join(delimiter);
   throw new Error(`no cluster is selected: the kubeconfig ${paths} is missing or has no current-context`);
 }
 
 /** The connection of the operator. In a pod, it uses the service account unless `kubeconfig` names a file. */
-export function connect(kubeconfig: string, clock: Clock): Promise<ApiserverConnection> {
-  if (kubeconfig === '' && inPod()) return Promise.resolve(inCluster(clock));
-  return connectLikeKubectl({ kubeconfig }, clock);
-}
+export const connect = (kubeconfig: string): Promise<ApiserverConnection> =>
+  kubeconfig === '' && inPod() ? inCluster() : connectLikeKubectl({ kubeconfig });

@@ -38,16 +38,25 @@ export function credentialPlugin(exec: ExecEntry, cluster: ClusterEntry): Authen
     return child;
   };
   const plugin = Object.assign(new ExecAuth(), { execFn: execFn as unknown }) as ExecAuth;
+  const obtain = async (name: string): Promise<RequestOptions> => {
+    const credential: RequestOptions = {};
+    try {
+      await plugin.applyAuthentication({ name, exec: { ...exec, env } }, credential);
+      return credential;
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      const reason = code === 'ENOENT' ? `it was not found. ${exec.installHint ?? ''}` : message;
+      throw new Error(`the credential plugin ${exec.command} failed: ${reason.trim()}`, { cause: error });
+    }
+  };
+  let running: Promise<RequestOptions> | undefined;
   return {
     isAuthProvider: (user) => (user.authProvider as { name?: string } | null)?.name === PLUGIN_PROVIDER,
     async applyAuthentication({ name }, options) {
-      try {
-        await plugin.applyAuthentication({ name, exec: { ...exec, env } }, options as RequestOptions);
-      } catch (error) {
-        const { code, message } = error as NodeJS.ErrnoException;
-        const reason = code === 'ENOENT' ? `it was not found. ${exec.installHint ?? ''}` : message;
-        throw new Error(`the credential plugin ${exec.command} failed: ${reason.trim()}`, { cause: error });
-      }
+      // Concurrent requests and watches share one run of the plugin.
+      running ??= obtain(name).finally(() => (running = undefined));
+      const { headers, ...certificate } = await running;
+      Object.assign(options, certificate, { headers: { ...options.headers, ...headers } });
     },
   };
 }

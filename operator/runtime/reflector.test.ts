@@ -5,7 +5,7 @@ import { SimRandom } from '../../datastore/testing/sim-random.ts';
 import { Cache } from './cache.ts';
 import type { KubeObject } from './objects.ts';
 import { Reflector } from './reflector.ts';
-import { FakeApiserver } from './testing.ts';
+import { FakeApiserver, type FakeWatch } from './testing.ts';
 
 const object = (name: string, version: number, uid = name): KubeObject => ({
   metadata: { name, namespace: 'n', uid, resourceVersion: String(version) },
@@ -15,7 +15,6 @@ const list = (version: number, items: KubeObject[], more = ''): KubeObject =>
     metadata: { name: '', resourceVersion: String(version), continue: more },
     items,
   }) as unknown as KubeObject;
-const event = (type: string, of: unknown): unknown => ({ type, object: of });
 const resource = { group: '', version: 'v1', plural: 'things', kind: 'Thing' };
 
 function make() {
@@ -48,24 +47,21 @@ test('a paginated list is followed by a watch with bookmarks from its version', 
   await clock.run(1);
   await reflector.synced;
   expect([...cache.values()].map(({ metadata }) => metadata.name)).toEqual(['a', 'b']);
-  expect(api.streams[0]?.query).toMatchObject({
+  expect(api.watches[0]?.query).toMatchObject({
     resourceVersion: '10',
     allowWatchBookmarks: true,
-    watch: true,
   });
-  const timeout = Number(api.streams[0]?.query['timeoutSeconds']);
+  const timeout = Number(api.watches[0]?.query['timeoutSeconds']);
   expect(timeout >= 300 && timeout <= 600).toBe(true);
-  api.streams[0]?.push(event('MODIFIED', object('a', 11)));
-  api.streams[0]?.push(event('DELETED', object('b', 12)));
-  api.streams[0]?.push(event('BOOKMARK', object('', 90)));
+  api.watches[0]?.send('MODIFIED', object('a', 11));
+  api.watches[0]?.send('DELETED', object('b', 12));
+  api.watches[0]?.send('BOOKMARK', object('', 90));
   await clock.run(1);
   expect(changes).toEqual(['added a@1', 'added b@2', 'changed a@11', 'deleted b@12']);
-  // After a regular end, the watch resumes from the bookmark, with a delay.
-  api.streams[0]?.push(null);
+  // After a regular end, the watch resumes from the bookmark.
+  api.watches[0]?.end();
   await clock.run(1);
-  expect(api.streams.length).toBe(1);
-  await clock.run(1_000);
-  expect(api.streams[1]?.query).toMatchObject({ resourceVersion: '90' });
+  expect(api.watches[1]?.query).toMatchObject({ resourceVersion: '90' });
   await reflector.stop();
 });
 
@@ -75,11 +71,11 @@ test('after a 410 the reflector lists again, and missing objects count as delete
   reflector.run();
   await clock.run(1);
   api.answer = () => list(50, [object('b', 44)]);
-  api.streams[0]?.push(event('ERROR', { code: 410, reason: 'Expired', message: 'too old' }));
+  api.watches[0]?.send('ERROR', { code: 410, reason: 'Expired', message: 'too old' });
   await clock.run(1_000);
   expect(lists()).toBe(2);
   expect(changes.slice(2)).toEqual(['changed b@44', 'deleted a@1']);
-  expect(api.streams[1]?.query).toMatchObject({ resourceVersion: '50' });
+  expect(api.watches[1]?.query).toMatchObject({ resourceVersion: '50' });
   await reflector.stop();
 });
 
@@ -90,14 +86,41 @@ test('after other failures the watch resumes at the same version, with increasin
   await clock.run(1);
   const times: number[] = [];
   for (let i = 0; i < 8; i++) {
-    api.streams[i]?.push(new Error('reset by peer'));
-    times.push(await clock.until(() => api.streams.length === i + 2, 60_000));
+    api.watches[i]?.end(new Error('reset by peer'));
+    times.push(await clock.until(() => api.watches.length === i + 2, 60_000));
   }
   expect(lists()).toBe(1);
-  expect(api.streams.at(-1)?.query).toMatchObject({ resourceVersion: '10' });
+  expect(api.watches.at(-1)?.query).toMatchObject({ resourceVersion: '10' });
   expect(Math.max(...times)).toBeGreaterThan(5_000);
   expect(Math.max(...times)).toBeLessThanOrEqual(30_000);
   await reflector.stop();
+});
+
+test.each<[string, (watch: FakeWatch) => void]>([
+  ['ends', (watch) => watch.end()],
+  ['expires', (watch) => watch.send('ERROR', { code: 410 })],
+  ['refuses', (watch) => watch.send('ERROR', { code: 500 })],
+])('a server that %s every watch at once is asked less and less often', async (_, answer) => {
+  const { api, clock, reflector } = make();
+  api.answer = () => list(10, []);
+  reflector.run();
+  await clock.run(1);
+  let elapsedMs = 0;
+  for (let i = 0; i < 8; i++) {
+    answer(api.watches[i]!);
+    elapsedMs += await clock.until(() => api.watches.length === i + 2, 60_000);
+  }
+  expect(elapsedMs).toBeGreaterThan(20_000);
+  await reflector.stop();
+});
+
+test('a reflector that stops while it waits for a retry sends nothing more', async () => {
+  const { api, clock, reflector } = make();
+  reflector.run();
+  await clock.run(1);
+  await reflector.stop();
+  await clock.run(60_000);
+  expect(api.calls.length).toBe(1);
 });
 
 test('the reflector retries until the apiserver can be reached', async () => {

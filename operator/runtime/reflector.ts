@@ -1,16 +1,23 @@
 /**
- * Keeps a cache in sync with the apiserver, as client-go's Reflector does: a paginated list, then a watch
- * with bookmarks. When the watch ends, it is resumed at the last resourceVersion; if that version has expired
- * (410), the reflector lists again.
+ * Keeps a cache in sync with the apiserver. `ListWatch` of the Kubernetes client decides when to list, and at
+ * which resourceVersion to resume the watch. It gets from here what client-go's Reflector has in addition:
+ * pages, bookmarks, and a new start after an error.
  *
  * Each watch has a server-side timeout of 5 to 10 minutes, randomized so that clients do not all reconnect at
  * the same time. The server sends a bookmark about once a minute, so a silent connection is considered
  * broken.
  */
-import type { V1Status } from '@kubernetes/client-node';
-import type { Clock, Random } from '../../datastore/host/host.ts';
+import {
+  ListWatch,
+  type KubernetesListObject,
+  type KubernetesObject,
+  type V1Status,
+  type Watch,
+} from '@kubernetes/client-node';
+import type { Clock, Random, Timer } from '../../datastore/host/host.ts';
 import type { Logger } from '../../datastore/host/log.ts';
 import { Backoff } from '../../datastore/base/backoff.ts';
+import type { WatchEventType } from './apiserver-connection.ts';
 import type { Cache } from './cache.ts';
 import { errorFrom, isExpired, type KubeClient } from './client.ts';
 import { pathOf, type KubeObject, type Resource } from './objects.ts';
@@ -43,66 +50,60 @@ interface ObjectList<T> {
   readonly items?: readonly T[] | null;
 }
 
-interface ApiWatchEvent<T> {
-  readonly type: 'ADDED' | 'MODIFIED' | 'DELETED' | 'BOOKMARK' | 'ERROR';
-  readonly object: T;
-}
-
+/**
+ * `ListWatch` is told only resourceVersions. It would keep every object whole, beside the smaller copy in the
+ * cache, and an error in one of its listeners would end the process.
+ */
 export class Reflector<T extends KubeObject> {
   readonly #options: ReflectorOptions<T>;
   readonly #stop = new AbortController();
   readonly #backoff: Backoff;
-  /** Where to start the watch; '' if a list is needed first. */
-  #version = '';
+  readonly #listWatch: ListWatch<KubernetesObject>;
+  #timer: Timer | undefined;
   #synced: () => void = () => {};
   /** Resolves when the first list is in the cache. */
   readonly synced: Promise<void>;
-  #running: Promise<void> = Promise.resolve();
 
   constructor(options: ReflectorOptions<T>) {
+    const { clock, log, random, resource, namespace, labelSelector } = options;
     this.#options = options;
-    this.#backoff = new Backoff(options.random, RETRY);
+    this.#backoff = new Backoff(random, RETRY);
     this.synced = new Promise((resolve) => (this.#synced = resolve));
+    const watcher: Pick<Watch, 'watch'> = { watch: (...request) => this.#watch(...request) };
+    const delayFn = (ms: number): Promise<void> =>
+      new Promise((resolve) => (this.#timer = clock.after(ms, resolve)));
+    this.#listWatch = new ListWatch(
+      pathOf(resource, namespace),
+      watcher as Watch,
+      () => this.#list(),
+      false,
+      labelSelector,
+      undefined,
+      { delayFn },
+    );
+    this.#listWatch.on('error', (error: unknown) => {
+      if (this.#stop.signal.aborted) return;
+      log.warn('watch failed; retrying', { resource: resource.plural, error });
+      this.#timer = clock.after(this.#backoff.next(), () => this.run());
+    });
   }
 
   run(): void {
-    this.#running = this.#loop();
+    void this.#listWatch.start();
   }
 
-  async stop(): Promise<void> {
+  stop(): Promise<void> {
+    this.#timer?.cancel();
     this.#stop.abort();
-    await this.#running;
+    return this.#listWatch.stop();
   }
 
-  async #loop(): Promise<void> {
-    const { clock, log, resource } = this.#options;
-    while (!this.#stop.signal.aborted) {
-      const from = clock.monotonicMs();
-      try {
-        if (this.#version === '') await this.#list();
-        await this.#watch();
-        if (clock.monotonicMs() - from >= HEALTHY_MS) this.#backoff.reset();
-      } catch (error) {
-        if (this.#stop.signal.aborted) return;
-        if (isExpired(error)) {
-          this.#version = '';
-          log.info('watch expired; listing again', { resource: resource.plural, error });
-        } else {
-          log.warn('watch failed; retrying', { resource: resource.plural, error });
-        }
-      }
-      // Wait even after a regular end, in case the server ends every watch immediately.
-      if (clock.monotonicMs() - from >= HEALTHY_MS) this.#backoff.reset();
-      await this.#pause(this.#backoff.next());
-    }
-  }
-
-  async #list(): Promise<void> {
+  async #list(): Promise<KubernetesListObject<KubernetesObject>> {
     const { client, resource, namespace, labelSelector, cache, onList } = this.#options;
     const path = pathOf(resource, namespace);
     const items: T[] = [];
     let next: string | undefined;
-    let version: string;
+    let resourceVersion: string;
     do {
       const page = (await client.call({
         method: 'GET',
@@ -112,51 +113,45 @@ export class Reflector<T extends KubeObject> {
       })) as unknown as ObjectList<T>;
       items.push(...(page.items ?? []));
       next = page.metadata.continue === '' ? undefined : page.metadata.continue;
-      version = page.metadata.resourceVersion;
+      resourceVersion = page.metadata.resourceVersion;
     } while (next !== undefined);
     onList?.();
     cache.replace(items, namespace);
-    this.#version = version;
     this.#synced();
+    return { metadata: { resourceVersion }, items: [] };
   }
 
-  async #watch(): Promise<void> {
-    const { client, resource, namespace, labelSelector, cache, random } = this.#options;
+  #watch(...[path, query, onProgress, onEnd]: Parameters<Watch['watch']>): Promise<AbortController> {
+    const { client, clock, log, random, resource } = this.#options;
+    const from = clock.monotonicMs();
     const timeoutSeconds = Math.floor(WATCH_TIMEOUT_MIN_S * (1 + random.float()));
-    const query = {
-      watch: true,
-      allowWatchBookmarks: true,
-      resourceVersion: this.#version,
-      timeoutSeconds,
-      labelSelector,
+    const end = (error: unknown): void => {
+      if (clock.monotonicMs() - from >= HEALTHY_MS) this.#backoff.reset();
+      if (!isExpired(error)) return onEnd(error);
+      log.info('watch expired; listing again', { resource: resource.plural, error });
+      onEnd({ code: 410 });
     };
-    for await (const event of client.stream(
-      pathOf(resource, namespace),
-      query,
-      SILENCE_MS,
-      this.#stop.signal,
-    ) as AsyncIterable<ApiWatchEvent<T>>) {
-      if (event.type === 'ERROR') {
-        const { code } = event.object as unknown as Plain<V1Status>;
-        throw errorFrom(code ?? 500, JSON.stringify(event.object));
-      }
-      if (event.type === 'DELETED') cache.delete(event.object);
-      else if (event.type !== 'BOOKMARK') cache.set(event.object);
-      this.#version = event.object.metadata.resourceVersion ?? this.#version;
-    }
+    client
+      .watch({
+        path,
+        query: { ...query, allowWatchBookmarks: true, timeoutSeconds },
+        silenceMs: SILENCE_MS,
+        signal: this.#stop.signal,
+        onEvent: (type, object) => {
+          this.#apply(type, object as T);
+          onProgress('BOOKMARK', object);
+        },
+      })
+      .then(() => end(null), end);
+    // ListWatch aborts a watch only after its end and in `stop`, so nothing needs to listen.
+    return Promise.resolve(new AbortController());
   }
 
-  #pause(ms: number): Promise<void> {
-    const { signal } = this.#stop;
-    if (signal.aborted) return Promise.resolve();
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        signal.removeEventListener('abort', end);
-        resolve();
-      };
-      const timer = this.#options.clock.after(ms, end);
-      signal.addEventListener('abort', end);
-    });
+  /** @throws ApiError for an ERROR */
+  #apply(type: WatchEventType, object: T): void {
+    const { cache } = this.#options;
+    if (type === 'ERROR') throw errorFrom((object as Plain<V1Status>).code ?? 500, JSON.stringify(object));
+    if (type === 'DELETED') cache.delete(object);
+    else if (type !== 'BOOKMARK') cache.set(object);
   }
 }

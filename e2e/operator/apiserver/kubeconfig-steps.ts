@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { nodeClock } from '../../../datastore/host/node-clock.ts';
 import { authority, member, renewed } from '../../../datastore/testing/certificates.ts';
-import { createClient } from '../../../operator/runtime/client.ts';
+import { createClient, type KubeClient } from '../../../operator/runtime/client.ts';
 import { connectLikeKubectl } from '../../../operator/runtime/connection.ts';
 import type { KubeconfigFlags } from '../../../datastore/host/kubeconfig-files.ts';
 import { ROOT } from '../../support/edgestore.ts';
@@ -156,6 +155,13 @@ async function casesIn(root: string, witnesses: Witnesses): Promise<Case[]> {
   ];
 }
 
+/** The library connects in different ways for these. */
+const uses: Record<string, (client: KubeClient, path: string) => Promise<unknown>> = {
+  request: (client, path) => client.call({ method: 'GET', path }),
+  watch: (client, path) =>
+    client.watch({ path, query: {}, silenceMs: 30_000, signal: new AbortController().signal, onEvent() {} }),
+};
+
 export async function kubeconfigSteps(dir: TempDir): Promise<void> {
   using witnesses = new Witnesses();
   const home = dir.mkdir('kubeconfig');
@@ -170,14 +176,16 @@ export async function kubeconfigSteps(dir: TempDir): Promise<void> {
       const env = { ...common, ...variables };
       const { stderr } = await run(tool('kubectl'), [...argsOf(flags), 'create', 'configmap', 'a'], { env });
       assert.equal(witnesses.take(), arrives, `kubectl: ${stderr}`);
-      const outcome = await connectLikeKubectl(flags, nodeClock, env)
-        .then((connection) => {
-          const path = `/api/v1/namespaces/${connection.namespace ?? 'default'}/configmaps`;
-          return createClient(connection, 'test').call({ method: 'GET', path });
-        })
-        .catch(String);
-      const seen = witnesses.take();
-      assert.equal(seen, arrives, `arrived as "${seen}": ${JSON.stringify(outcome)}`);
+      for (const [what, use] of Object.entries(uses)) {
+        const outcome = await connectLikeKubectl(flags, env)
+          .then((connection) => {
+            const path = `/api/v1/namespaces/${connection.namespace ?? 'default'}/configmaps`;
+            return use(createClient(connection, 'test'), path);
+          })
+          .catch(String);
+        const seen = witnesses.take();
+        assert.equal(seen, arrives, `a ${what} arrived as "${seen}": ${JSON.stringify(outcome)}`);
+      }
     });
 
   await step('kubeconfig: kubectl edgestore repair follows KUBECONFIG and --context', async () => {

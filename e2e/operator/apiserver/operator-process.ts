@@ -1,5 +1,7 @@
-/** The operator as a process with its own service account. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+/** The operator as a process with its own service account, compiled and with Node's flags as in the image. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { writeProgram } from '../../../hack/build/program.ts';
+import { flagsOf } from '../../../hack/image/executables.ts';
 import { ownNamespaceRules, resourceRules } from '../../../operator/rbac.ts';
 import type { KubeApi } from '../../kubernetes/kube-api.ts';
 import { fetch } from '../../support/fetch.ts';
@@ -66,13 +68,15 @@ export class OperatorProcess implements AsyncDisposable {
       }),
     );
     const port = await freePort();
+    const main = dir.join('program', 'edgestore-operator.js');
+    if (!existsSync(main)) writeProgram(ROOT, dir.join('program'));
     const program = new Program({
       name: `operator ${name}`,
       command: process.execPath,
       logFile: dir.join(name, 'log'),
-      env: { NODE_OPTIONS: '--max-semi-space-size=2 --disable-warning=ExperimentalWarning' },
       args: [
-        `${ROOT}/operator/main.ts`,
+        ...flagsOf('edgestore-operator'),
+        main,
         '--kubeconfig',
         kubeconfig,
         '--listen',
