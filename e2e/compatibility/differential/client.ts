@@ -1,16 +1,10 @@
 /** A client that sends every message and returns every error unchanged, without retries and checks. */
-import { Client, credentials, status, type ClientDuplexStream, type ServiceError } from '@grpc/grpc-js';
+import { status, type ClientDuplexStream, type ServiceError } from '@grpc/grpc-js';
 import * as rpc from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import * as v3election from '../../../datastore/api/generated/v3electionpb/v3election.ts';
 import * as v3lock from '../../../datastore/api/generated/v3lockpb/v3lock.ts';
+import { GrpcClient, type Method } from '../../support/grpc.ts';
 import { plain, type Plain } from './plain.ts';
-
-/** The functions of the generated code for a message. */
-export interface Codec<T> {
-  encode(message: T): { finish(): Uint8Array };
-  decode(bytes: Uint8Array): T;
-  fromPartial(object: object): T;
-}
 
 const unary = {
   range: ['/etcdserverpb.KV/Range', rpc.RangeRequest, rpc.RangeResponse],
@@ -36,52 +30,30 @@ const unary = {
 
 export type Call = keyof typeof unary;
 
-const serializer =
-  <T>(codec: Codec<T>) =>
-  (message: T): Buffer =>
-    Buffer.from(codec.encode(message).finish());
-const deserializer =
-  <T>(codec: Codec<T>) =>
-  (bytes: Buffer): T =>
-    codec.decode(bytes);
-
-const TIMEOUT_MS = 20_000;
-
 export class EtcdClient {
-  readonly #client: Client;
+  readonly #client: GrpcClient;
 
   /** @param endpoint http://host:port */
   constructor(endpoint: string) {
-    this.#client = new Client(endpoint.replace('http://', ''), credentials.createInsecure(), {
-      'grpc.max_receive_message_length': -1,
-    });
+    this.#client = new GrpcClient(endpoint);
   }
 
   /** Returns the response, or the code and the text of the error. */
   call(call: Call, request: object): Promise<Plain> {
-    const [path, input, output] = unary[call] as unknown as [string, Codec<object>, Codec<object>];
-    return new Promise((resolve) => {
-      this.#client.makeUnaryRequest(
-        path,
-        serializer(input),
-        deserializer(output),
-        input.fromPartial(request),
-        { deadline: Date.now() + TIMEOUT_MS },
-        (error, answer) => {
-          resolve(error === null ? plain(answer) : plainError(error));
-        },
-      );
-    });
+    return this.#client
+      .unary(unary[call] as Method<object, object>, request)
+      .then(plain, (error: ServiceError) => {
+        // A mistake in the request would be the same for both servers, and pass.
+        if (typeof error.code !== 'number') throw error;
+        return plainError(error);
+      });
   }
 
   /** Returns all chunks as one response, because servers may divide it differently. */
   rangeStream(request: object): Promise<Plain> {
-    const stream = this.#client.makeServerStreamRequest(
-      '/etcdserverpb.KV/RangeStream',
-      serializer(rpc.RangeRequest),
-      deserializer(rpc.RangeStreamResponse),
-      rpc.RangeRequest.fromPartial(request),
-      { deadline: Date.now() + TIMEOUT_MS },
+    const stream = this.#client.serverStream(
+      ['/etcdserverpb.KV/RangeStream', rpc.RangeRequest, rpc.RangeStreamResponse],
+      request,
     );
     const kvs: Plain[] = [];
     let rest: { [name: string]: Plain } = {};
@@ -97,20 +69,14 @@ export class EtcdClient {
   }
 
   watch(): ClientDuplexStream<rpc.WatchRequest, rpc.WatchResponse> {
-    return this.#client.makeBidiStreamRequest(
-      '/etcdserverpb.Watch/Watch',
-      serializer(rpc.WatchRequest),
-      deserializer(rpc.WatchResponse),
-    );
+    return this.#client.duplex(['/etcdserverpb.Watch/Watch', rpc.WatchRequest, rpc.WatchResponse]);
   }
 
   /** Renews a lease once, with a separate stream. */
   keepAlive(id: bigint): Promise<Plain> {
-    const stream = this.#client.makeBidiStreamRequest(
-      '/etcdserverpb.Lease/LeaseKeepAlive',
-      serializer(rpc.LeaseKeepAliveRequest),
-      deserializer(rpc.LeaseKeepAliveResponse),
-      { deadline: Date.now() + TIMEOUT_MS },
+    const stream = this.#client.duplex(
+      ['/etcdserverpb.Lease/LeaseKeepAlive', rpc.LeaseKeepAliveRequest, rpc.LeaseKeepAliveResponse],
+      this.#client.deadline(),
     );
     return new Promise((resolve) => {
       stream.on('data', (answer: rpc.LeaseKeepAliveResponse) => {

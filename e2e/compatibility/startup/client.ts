@@ -1,12 +1,7 @@
 /** A gRPC client without limits on the size of messages. */
-import { Client as GrpcClient, credentials, type ChannelCredentials } from '@grpc/grpc-js';
+import type { ChannelCredentials } from '@grpc/grpc-js';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
-
-interface Codec<T> {
-  encode(message: T): { finish(): Uint8Array };
-  decode(bytes: Uint8Array): T;
-  fromPartial(message: object): T;
-}
+import { GrpcClient, type Codec } from '../../support/grpc.ts';
 
 const DEADLINE_MS = 120_000;
 
@@ -19,26 +14,16 @@ export const puts = (count: number): object[] =>
 export class Client implements Disposable {
   readonly #client: GrpcClient;
 
-  constructor(endpoint: string, tls: ChannelCredentials = credentials.createInsecure()) {
-    this.#client = new GrpcClient(endpoint.replace('http://', ''), tls, {
-      'grpc.max_receive_message_length': -1,
-      'grpc.use_local_subchannel_pool': 1,
+  constructor(endpoint: string, tls?: ChannelCredentials) {
+    const channel = {
       'grpc.ssl_target_name_override': 'localhost',
       'grpc-node.max_session_memory': Number.MAX_SAFE_INTEGER,
-    });
+    };
+    this.#client = new GrpcClient(endpoint, { tls, channel, deadlineMs: DEADLINE_MS });
   }
 
   call<Q, A>(method: string, input: Codec<Q>, output: Codec<A>, request: object): Promise<A> {
-    return new Promise((resolve, reject) =>
-      this.#client.makeUnaryRequest(
-        `/etcdserverpb.${method}`,
-        (message: Q) => Buffer.from(input.encode(message).finish()),
-        (bytes) => output.decode(bytes),
-        input.fromPartial(request),
-        { deadline: Date.now() + DEADLINE_MS },
-        (error, response) => (error === null ? resolve(response!) : reject(error)),
-      ),
-    );
+    return this.#client.unary([`/etcdserverpb.${method}`, input, output], request);
   }
 
   put(key: string, value: Buffer): Promise<pb.PutResponse> {
