@@ -11,7 +11,6 @@ import { CompiledPolicy } from './policy/compiled-policy.ts';
 import { defaultPolicy } from './policy/default-policy.ts';
 import { parsePolicy } from './policy/file.ts';
 import { asReleased, releasedPolicy } from './policy/released-policy.ts';
-import { releasedPolicy05 } from './policy/released-policy-0.5.ts';
 import type { Policy } from './policy/types.ts';
 import { schemaTable } from './schema/schema.ts';
 
@@ -20,12 +19,12 @@ const PATHS_VERSION = 2;
 
 /**
  * The tables of the releases with the default options, by id. Every replica knows them, so they are not
- * published, and neither is the default. Before a released default changes, a copy of it is added here.
+ * published, and neither is the default. Before a released default changes, its entry gets a copy of it.
  */
 export const RELEASED_TABLES: ReadonlyMap<number, Policy> = new Map([
   [0x859b3688, releasedPolicy],
-  // 0.5.0 and 0.6.0.
-  [0x41c8a001, releasedPolicy05],
+  // 0.5.0 to 0.7.0. tables.test.ts fails as soon as the default differs from theirs.
+  [0x41c8a001, defaultPolicy],
 ]);
 
 export interface MergerOptions {
