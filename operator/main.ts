@@ -3,6 +3,8 @@
 import { printable } from '../datastore/base/printable.ts';
 import { oneLine } from '../datastore/base/text.ts';
 import { limitHeapGrowth } from '../datastore/host/heap.ts';
+import { IdleMemory } from '../datastore/host/idle-memory.ts';
+import { nodeClock } from '../datastore/host/node-clock.ts';
 import { nameProcess } from '../datastore/host/process-name.ts';
 import { ignoreUserSignals } from '../datastore/host/user-signals.ts';
 import { OptionError, operatorHelp, parseOptions } from './options.ts';
@@ -21,8 +23,10 @@ async function main(): Promise<number> {
     return 1;
   }
   limitHeapGrowth(20);
+  // Without it, an operator with 200 EdgeStores exceeds its memory request.
+  const memory = new IdleMemory(nodeClock, { staysSmall: true });
   const { runOperator } = await import('./operator.ts');
-  return runOperator(settings);
+  return runOperator(settings).finally(() => memory.stop());
 }
 
 ignoreUserSignals();

@@ -22,8 +22,13 @@ const IDLE_PERIODS = 3;
 const IDLE_FREED_BYTES = 2 * 2 ** 20;
 const BUSY_FREED_BYTES = 12 * 2 ** 20;
 
+/** Without this flag, V8 takes every Node process for a busy one, and keeps the garbage of the last load. */
+const optimizeForSize = (isOn: boolean): void =>
+  setFlagsFromString(isOn ? '--optimize-for-size' : '--no-optimize-for-size');
+
 export class IdleMemory implements RunningService {
   readonly #clock: Clock;
+  readonly #staysSmall: boolean;
   #timer: Timer;
   #cpu = process.cpuUsage();
   #loop = performance.eventLoopUtilization();
@@ -32,8 +37,11 @@ export class IdleMemory implements RunningService {
   /** Since glibc was last asked. */
   #leastUnusedBytes = Infinity;
 
-  constructor(clock: Clock) {
+  /** @param staysSmall keeps the heap small under load, too, which costs processor time */
+  constructor(clock: Clock, { staysSmall = false } = {}) {
     this.#clock = clock;
+    this.#staysSmall = staysSmall;
+    if (staysSmall) optimizeForSize(true);
     this.#timer = this.#next();
   }
 
@@ -65,8 +73,7 @@ export class IdleMemory implements RunningService {
     const isQuiet = (user + system) / 1_000 / PERIOD_MS < IDLE_CPU && !isBusy;
     this.#quietPeriods = isQuiet ? this.#quietPeriods + 1 : 0;
     const isIdle = this.#quietPeriods >= IDLE_PERIODS;
-    // Without this flag, V8 takes every Node process for a busy one, and keeps the garbage of the last load.
-    if (isIdle !== wasIdle) setFlagsFromString(isIdle ? '--optimize-for-size' : '--no-optimize-for-size');
+    if (isIdle !== wasIdle && !this.#staysSmall) optimizeForSize(isIdle);
     const unused = unusedBytes();
     this.#leastUnusedBytes = Math.min(this.#leastUnusedBytes, unused);
     if (unused - this.#leastUnusedBytes < (isIdle ? IDLE_FREED_BYTES : BUSY_FREED_BYTES)) return;

@@ -5,7 +5,7 @@ import type { KubeObject } from '../../kubernetes/kube-api.ts';
 import { step } from '../../support/steps.ts';
 import { until } from '../../support/until.ts';
 import type { EdgeStores } from './edge-stores.ts';
-import type { OperatorProcess } from './operator-process.ts';
+import { requestedMib, type OperatorProcess } from './operator-process.ts';
 
 interface Scale {
   readonly spec: { readonly replicas: number };
@@ -309,7 +309,11 @@ export async function manyStores(
   }
   times.sort((a, b) => a - b);
   const residentMib = operator.residentMib();
-  assert.ok(residentMib < 200, `the operator uses ${residentMib.toFixed(0)} MiB; allowed: 200`);
+  const allowed = requestedMib();
+  assert.ok(
+    residentMib <= allowed,
+    `the operator uses ${residentMib.toFixed(0)} MiB, and requests ${allowed}`,
+  );
   return (
     `ready after ${readySeconds.toFixed(0)} s; the operator uses ${residentMib.toFixed(0)} MiB; ` +
     `a change takes ${times[5]} ms (median of 10, maximum ${times[9]} ms)`

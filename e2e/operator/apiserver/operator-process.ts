@@ -1,5 +1,6 @@
 /** The operator as a process with its own service account, compiled and with Node's flags as in the image. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { load } from 'js-yaml';
 import { writeProgram } from '../../../hack/build/program.ts';
 import { flagsOf } from '../../../hack/image/executables.ts';
 import { ownNamespaceRules, resourceRules } from '../../../operator/rbac.ts';
@@ -33,6 +34,14 @@ export async function createAccount(api: KubeApi): Promise<void> {
     roleRef: roleRef('Role'),
     subjects,
   });
+}
+
+/** The memory that the chart requests for the operator. */
+export function requestedMib(): number {
+  const { operator } = load(readFileSync(`${ROOT}/charts/edgestore/values.yaml`, 'utf8')) as {
+    operator: { resources: { requests: { memory: string } } };
+  };
+  return Number(/^(\d+)Mi$/.exec(operator.resources.requests.memory)?.[1]);
 }
 
 export class OperatorProcess implements AsyncDisposable {
