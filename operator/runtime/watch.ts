@@ -7,7 +7,10 @@ import type { KubeObject } from './objects.ts';
 type Dispatcher = NonNullable<ReturnType<RequestContext['getDispatcher']>>;
 
 function explained(error: Error & { statusCode?: number }, silenceMs: number): Error {
-  if (error.statusCode !== undefined) return new ApiError(error.statusCode, '', error.message);
+  // The library drops the body of the response, which has the apiserver's message.
+  const { statusCode, message } = error;
+  if (statusCode !== undefined)
+    return new ApiError(statusCode, '', `the apiserver refused the watch: ${statusCode} ${message}`);
   return error.name === 'TimeoutError' ? new Error(`no data on the watch for ${silenceMs / 1_000} s`) : error;
 }
 
