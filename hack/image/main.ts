@@ -1,17 +1,19 @@
 /**
- * Builds the container image for this machine's architecture, without Docker and without a base image.
+ * Builds the container image without Docker and without a base image.
  *
- *   npm run image -- [--kubeadm] [--name REGISTRY/REPOSITORY:TAG] [--out FILE]
+ *   npm run image -- [--arch amd64,arm64] [--kubeadm] [--name REGISTRY/REPOSITORY:TAG] [--out FILE]
  *
- * Writes an OCI archive and prints its digest. Node and the dependencies come from node_modules. The C and
- * C++ libraries that Node needs come from this machine, which must run Linux with glibc. `npm run release`
- * builds the image for all architectures.
+ * Writes an OCI archive and prints its digest. Without --arch, the image is for this machine, which must run
+ * Linux with glibc: Node comes from node_modules, and its C and C++ libraries from the machine. With --arch,
+ * they are downloaded, which needs Debian or Ubuntu.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { installedKoffiFiles } from '../build/koffi.ts';
+import { installedKoffiFiles, koffiFiles } from '../build/koffi.ts';
 import { buildProgram } from '../build/program.ts';
+import { architecturesOf, debianLibraries, koffiPackage, nodePackage } from '../release/runtime.ts';
 import { NO_DEBUGGER } from './executables.ts';
 import { forKubeadm, kubeadmName } from './kubeadm.ts';
 import { buildImage, type Image, type ImageOptions } from './oci.ts';
@@ -68,6 +70,28 @@ export function edgestoreImage(root: string, name: string, version: string, kube
   return buildImage(kubeadm ? forKubeadm(options, name) : options);
 }
 
+/** The same for any architectures. @param list their names, separated by commas */
+function imageFor(list: string, root: string, name: string, version: string, kubeadm: boolean): Image {
+  const wanted = architecturesOf(list);
+  const program = programTree(root, buildProgram(root));
+  const temporary = mkdtempSync(join(tmpdir(), 'edgestore-image-'));
+  try {
+    const [first, ...others] = wanted.map((architecture) => {
+      const folder = join(temporary, architecture.name);
+      const runtime = runtimeTree(
+        nodePackage(root, architecture, folder),
+        koffiFiles(koffiPackage(root, architecture, folder)),
+        debianLibraries(architecture, folder),
+      );
+      const options = imageOptions(name, version, architecture.name, runtime, program);
+      return kubeadm ? forKubeadm(options, name) : options;
+    });
+    return buildImage(first!, ...others);
+  } finally {
+    rmSync(temporary, { recursive: true });
+  }
+}
+
 /** The name of the image in the chart. */
 export const defaultName = (version: string): string => `edgestore.dev/edgestore:${version}`;
 
@@ -78,13 +102,17 @@ if (import.meta.main) {
   const version = versionOf(ROOT);
   const { values } = parseArgs({
     options: {
+      arch: { type: 'string' },
       kubeadm: { type: 'boolean', default: false },
       name: { type: 'string' },
       out: { type: 'string' },
     },
   });
   const name = values.name ?? (values.kubeadm ? kubeadmName(version) : defaultName(version));
-  const image = edgestoreImage(ROOT, name, version, values.kubeadm);
+  const image =
+    values.arch === undefined
+      ? edgestoreImage(ROOT, name, version, values.kubeadm)
+      : imageFor(values.arch, ROOT, name, version, values.kubeadm);
   const out = resolve(values.out ?? `dist/edgestore-${values.kubeadm ? 'kubeadm-' : ''}image.tar`);
   mkdirSync(dirname(out), { recursive: true });
   writeFileSync(out, image.archive);

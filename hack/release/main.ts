@@ -31,7 +31,7 @@ import {
   type BuildSource,
   type Component,
 } from './documents.ts';
-import { architectures, debianLibraries, koffiPackage, nodePackage } from './runtime.ts';
+import { architectures, architecturesOf, debianLibraries, koffiPackage, nodePackage } from './runtime.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const NAMESPACE = 'edgestore';
@@ -90,9 +90,8 @@ const program = buildProgram(ROOT);
 components.push(...program.packages.map(npmComponent));
 const temporary = mkdtempSync(join(tmpdir(), 'edgestore-release-'));
 try {
-  for (const arch of values.arch.split(',')) {
-    const architecture = architectures.find((one) => one.name === arch);
-    if (architecture === undefined) throw new Error(`unknown architecture "${arch}": must be amd64 or arm64`);
+  for (const architecture of architecturesOf(values.arch)) {
+    const arch = architecture.name;
     console.log(`${arch}: fetching Node and its libraries`);
     const folder = join(temporary, arch);
     mkdirSync(folder);

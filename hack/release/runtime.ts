@@ -22,6 +22,14 @@ export const architectures: readonly Architecture[] = [
   { name: 'arm64', node: 'arm64', triplet: 'aarch64-linux-gnu', loader: '/lib/ld-linux-aarch64.so.1' },
 ];
 
+/** @param list names, separated by commas @throws Error if one is unknown */
+export const architecturesOf = (list: string): Architecture[] =>
+  [...new Set(list.split(','))].map((name) => {
+    const found = architectures.find((one) => one.name === name);
+    if (found === undefined) throw new Error(`unknown architecture "${name}": must be amd64 or arm64`);
+    return found;
+  });
+
 const PACKAGES = ['libc6', 'libgcc-s1', 'libstdc++6'];
 const LIBRARIES = [
   'libc.so.6',

@@ -388,6 +388,14 @@ export const cases: readonly ChartCase[] = [
     },
   },
   {
+    name: 'the store of helm test can pull from a private registry',
+    async run() {
+      const secrets = [{ name: 'registry' }];
+      const rendered = await render({ 'image.pullSecrets': secrets });
+      assert.deepEqual(at(rendered.one('EdgeStore'), 'spec.imagePullSecrets'), secrets);
+    },
+  },
+  {
     name: 'the test pod does not match the selector of the operator, and checks every replica',
     async run() {
       const rendered = await render({ 'test.replicas': 3 });

@@ -21,6 +21,10 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   replicas: {{ .Values.test.replicas }}
+  {{- with .Values.image.pullSecrets }}
+  imagePullSecrets:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   tls:
     client: { clientCertAuth: true }
   storage:
