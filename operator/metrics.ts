@@ -3,12 +3,17 @@
  * client-go, so that existing dashboards work.
  */
 import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client';
+import { kinds } from './desired/kinds.ts';
 
 /** The range of controller-runtime: 5 ms to 60 s. */
 const RECONCILE_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
 /** The buckets of client-go's workqueue, without those below the resolution of Node's clock. */
 const QUEUE_SECONDS = [1e-5, 1e-4, 1e-3, 1e-2, 1e-1, 1, 10, 100, 1_000];
 const DRAIN_SECONDS = [1, 2, 5, 10, 30, 60, 120, 300, 600, 1_800, 3_600];
+
+/** What an apiserver, or a proxy before it, answers. */
+const RESPONSE_CODES =
+  '200 201 202 400 401 403 404 405 409 410 413 415 422 429 500 502 503 504 <error>'.split(' ');
 
 export type OperatorMetrics = ReturnType<typeof createMetrics>;
 
@@ -177,4 +182,27 @@ export function createMetrics(withProcess: boolean) {
       registers,
     }),
   };
+}
+
+/**
+ * Creates the series of counters and histograms with the value 0: a rate misses the increase with which a
+ * series appears.
+ * @param host of the apiserver
+ */
+export function startAtZero(metrics: OperatorMetrics, controller: string, host: string): void {
+  const queue = { name: controller, controller };
+  for (const result of ['success', 'error', 'requeue_after'])
+    metrics.reconciles.inc({ controller, result }, 0);
+  metrics.reconcileErrors.inc({ controller }, 0);
+  metrics.reconcileSeconds.zero({ controller });
+  for (const counter of [metrics.queueAdds, metrics.queueRetries]) counter.inc(queue, 0);
+  for (const histogram of [metrics.queueSeconds, metrics.workSeconds]) histogram.zero(queue);
+  for (const method of ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'])
+    for (const code of RESPONSE_CODES) metrics.requests.inc({ method, code, host }, 0);
+  for (const { kind, plural } of Object.values(kinds)) {
+    metrics.relists.inc({ resource: plural }, 0);
+    for (const result of ['applied', 'unchanged']) metrics.applies.inc({ kind, result }, 0);
+  }
+  for (const outcome of ['ok', 'refused', 'unreachable']) metrics.replicaRequests.inc({ outcome }, 0);
+  for (const result of ['done', 'cancelled']) metrics.drains.inc({ result }, 0);
 }

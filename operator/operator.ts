@@ -10,7 +10,7 @@ import { reconcileBackups } from './backup/reconcile.ts';
 import { autoscaledReplicas } from './reconcile/autoscaled-replicas.ts';
 import { certificateSecretChecker } from './reconcile/certificate-secrets.ts';
 import { REPLICA_TIMEOUT_MS } from './limits.ts';
-import { createMetrics, type OperatorMetrics } from './metrics.ts';
+import { createMetrics, startAtZero, type OperatorMetrics } from './metrics.ts';
 import type { OperatorSettings } from './options.ts';
 import { serveHealth } from './health.ts';
 import { claimAnnotator } from './reconcile/claim-annotations.ts';
@@ -122,10 +122,7 @@ export async function runOperator(settings: OperatorSettings): Promise<number> {
     observer: controllerMetrics(metrics),
   });
   metrics.maxWorkers.set({ controller: CONTROLLER }, settings.workers);
-  // Counters start at 0, so that Prometheus sees the first increase.
-  metrics.reconcileErrors.inc({ controller: CONTROLLER }, 0);
-  for (const outcome of ['ok', 'refused', 'unreachable']) metrics.replicaRequests.inc({ outcome }, 0);
-  for (const result of ['done', 'cancelled']) metrics.drains.inc({ result }, 0);
+  startAtZero(metrics, CONTROLLER, host);
 
   let synced = false;
   const health = await serveHealth(settings.listen, {

@@ -39,3 +39,7 @@ export function withVariables(expr: string, values: Readonly<Record<string, stri
     return value;
   });
 }
+
+/** The names of the metrics of which an expression takes a rate or an increase. */
+export const ratedMetricsOf = (expr: string): string[] =>
+  [...expr.matchAll(/\b(?:i?rate|increase)\(([\w:]+)/g)].map(([, name]) => name!);

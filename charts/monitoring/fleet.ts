@@ -84,6 +84,9 @@ export const fleet: Dashboard = {
         lines('Longest backlogs', 'none', 'Objects that wait to cross.', {
           '{{site}}': `topk(10, ${shown('pending')})`,
         }),
+        lines('Stopped rollouts', 'none', 'Rollouts of applications that have stopped.', {
+          '{{job}}': `max by (${HUB}) (edgestore_fleet_rollouts_stopped${SELECTED})`,
+        }),
         lines('Changes by sites', 'ops', 'Objects that sites write at the hub.', {
           '{{verb}}': rateBy('edgestore_fleet_pushes_total', 'verb'),
         }),

@@ -89,6 +89,20 @@ export const operator: Dashboard = {
           '1 if the condition is True, otherwise 0.',
           `edgestore_resource_condition{${SELECTED}}`,
         ),
+        table(
+          'Certificates expire in',
+          's',
+          'The time until the certificate of a port expires.',
+          `edgestore_resource_certificate_expiry_timestamp_seconds{${SELECTED}} - time()`,
+          { limits: [14 * 86_400, 86_400] },
+        ),
+        table(
+          'Backups overdue by',
+          's',
+          'The time since a scheduled backup was due, if none has succeeded since.',
+          `clamp_min(time() - edgestore_resource_backup_due_timestamp_seconds{${SELECTED}}, 0)`,
+          { limits: [3_600, 86_400] },
+        ),
         lines('Phases', 'none', 'Number of EdgeStores by phase.', {
           '{{phase}}': 'max by (phase) (edgestore_resources)',
         }),
@@ -125,7 +139,7 @@ export const operator: Dashboard = {
           '{{name}}': 'sum by (name) (workqueue_depth and on (instance) leader_election_master_status == 1)',
         }),
         lines('Apiserver requests', 'reqps', 'Requests to the apiserver by method and status code.', {
-          '{{method}} {{code}}': rateBy('rest_client_requests_total', 'method, code'),
+          '{{method}} {{code}}': `${rateBy('rest_client_requests_total', 'method, code')} > 0`,
         }),
         lines(
           'Applied objects',

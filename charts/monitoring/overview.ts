@@ -115,6 +115,14 @@ export const overview: Dashboard = {
           '1 while the replica misses a member of its group, which has crashed or is cut off.',
           { '{{instance}}': sumOf('edgestore_group_split') },
         ),
+        lines(
+          'Primaries without a majority',
+          'none',
+          'How often the group has had one within the last hour.',
+          {
+            '{{instance}}': sumOf('edgestore_group_recent_splits'),
+          },
+        ),
       ],
     },
     {
@@ -207,14 +215,29 @@ export const overview: Dashboard = {
           { '{{instance}}': p99('edgestore_convergence_seconds') },
           { limits: [1, 10] },
         ),
+        lines('Merge conflicts', 'ops', 'Concurrent writes to a key of which one was discarded.', {
+          '{{instance}}': rateOf('edgestore_lost_writes_total'),
+        }),
         lines(
-          'Merge conflicts',
-          'ops',
-          'Concurrent writes to a key of which one was discarded, by kind of object and deciding rule.',
+          'Merge conflicts by kind',
+          'short',
+          'By kind of object and deciding rule, summed over the replicas since their start.',
+          { '{{kind}} {{rule}}': `sum by (kind, rule) (edgestore_merge_conflicts_total{${SELECTED}})` },
+        ),
+        lines(
+          'Conflicts that need a person',
+          'short',
+          '"edgestore conflicts" names each object, with its cure.',
           {
-            '{{kind}} {{rule}}':
-              'sum by (kind, rule) ' + `(rate(edgestore_merge_conflicts_total{${SELECTED}}${RATE}))`,
+            '{{instance}}': sumOf('edgestore_conflicts_needing_person'),
           },
+        ),
+        lines(
+          'Memory of kept deletions',
+          'percentunit',
+          'Deletions that are kept for a missing member. At 100%, the replica refuses new keys.',
+          { '{{instance}}': sumOf('edgestore_kept_deletions_ratio') },
+          { limits: [0.25, 0.5] },
         ),
         lines(
           'Lost compare-and-swaps',
@@ -264,6 +287,9 @@ export const overview: Dashboard = {
         ),
         lines('Disk usage', 'bytes', 'Records and checkpoints.', {
           '{{instance}}': `edgestore_disk_bytes{${SELECTED}}`,
+        }),
+        lines('Damaged records', 'short', 'Records that are needed, but cannot be read.', {
+          '{{instance}}': sumOf('edgestore_damaged_records'),
         }),
         lines('Leases', 'short', 'Leases known to the replica.', {
           '{{instance}}': `edgestore_leases{${SELECTED}}`,

@@ -52,7 +52,7 @@ export function storeFigures(parts: ReplicaParts, api: ApiServer): StoreFigures 
     eventsSent,
     ...store.kv.stats,
     writtenBytes: store.written.byPrefix,
-    conflicts: store.conflicts.counts,
+    conflicts: [...store.conflicts.counts],
     lostSwaps: store.conflicts.lostSwaps,
     needingPerson: store.report.attention.count,
     connections: api.stats.connections,

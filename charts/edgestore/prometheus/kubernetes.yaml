@@ -1,5 +1,6 @@
 # For a Prometheus in the cluster without the Prometheus Operator: scrapes all EdgeStores and the operator.
-# Its service account must be allowed to list and watch pods.
+# Its service account must be allowed to list and watch pods. Debian's build of Prometheus rejects this file,
+# because it cannot discover pods: use that of the Prometheus project.
 global:
   scrape_interval: 30s
   evaluation_interval: 30s

@@ -24,22 +24,6 @@ const CODES = [
   'Unauthenticated',
 ] as const;
 
-/**
- * The codes that etcd's mixin and Zabbix's template count. Their series exist from the start, because a rate
- * misses the increase with which a series appears.
- */
-const MONITORED_CODES: ReadonlySet<string> = new Set([
-  'OK',
-  'Unknown',
-  'DeadlineExceeded',
-  'ResourceExhausted',
-  'FailedPrecondition',
-  'Aborted',
-  'Internal',
-  'Unavailable',
-  'DataLoss',
-] satisfies (typeof CODES)[number][]);
-
 class MethodFigures {
   started = 0;
   received = 0;
@@ -85,8 +69,9 @@ export class CallMetrics implements CallObserver {
     metrics.read('etcd_mvcc_txn_total', () => this.#succeeded('Txn'));
     if (extensive) {
       metrics.histograms('grpc_server_handling_seconds', () =>
-        [...this.#methods.values()].flatMap(({ labels, seconds, started }) =>
-          seconds === undefined || started === 0 ? [] : [[labels, seconds] as const],
+        // Nothing takes a rate of the duration of streams, so their series may appear late.
+        [...this.#methods].flatMap(([{ type }, { labels, seconds, started }]) =>
+          seconds === undefined || (started === 0 && type !== 'unary') ? [] : [[labels, seconds] as const],
         ),
       );
     }
@@ -136,12 +121,10 @@ export class CallMetrics implements CallObserver {
     return figures;
   }
 
-  /** Other codes appear when they occur: all 17 codes of 50 methods would be mostly zeros. */
+  /** All codes, as in etcd: a rate misses the increase with which a series appears. */
   #handledSamples(): MetricSample[] {
     return [...this.#methods.values()].flatMap(({ labels, handled }) =>
-      CODES.flatMap((code, i): MetricSample[] =>
-        MONITORED_CODES.has(code) || (handled[i] ?? 0) > 0 ? [[[code, ...labels], handled[i] ?? 0]] : [],
-      ),
+      CODES.map((code, i): MetricSample => [[code, ...labels], handled[i] ?? 0]),
     );
   }
 }

@@ -268,6 +268,12 @@ export const metricDefinitions = {
         docs/merging.md.`,
       ['kind', 'rule'],
     ],
+    edgestore_lost_writes_total: [
+      'counter',
+      `
+        The sum of edgestore_merge_conflicts_total. Use it for rates: a series of that metric appears only with
+        its first conflicts, which a rate misses.`,
+    ],
     edgestore_merge_pending_keys: [
       'gauge',
       `

@@ -2,7 +2,12 @@
  * The registry of metrics. On the hot path a counter is a number in an object and a histogram is an array;
  * the exposition text is made at each scrape. prom-client provides the format and the metrics of the process.
  */
-import { Registry, collectDefaultMetrics, type Metric } from 'prom-client';
+import {
+  Registry,
+  collectDefaultMetrics,
+  type Histogram as ProcessHistogram,
+  type Metric,
+} from 'prom-client';
 import { metricDefinitions, type MetricDefinition, type MetricName } from './definitions.ts';
 import { provideEventLoopLag } from './event-loop-lag.ts';
 
@@ -90,6 +95,9 @@ export class MetricRegistry {
       // prom-client's timer for the lag cannot be turned off, only made slow.
       collectDefaultMetrics({ register: processRegistry, eventLoopMonitoringPrecision: 3_600_000 });
       provideEventLoopLag(processRegistry);
+      // A rate misses the increase with which a series appears.
+      const collections = processRegistry.getSingleMetric('nodejs_gc_duration_seconds') as ProcessHistogram;
+      for (const kind of ['major', 'minor', 'incremental', 'weakcb']) collections.zero({ kind });
     }
     for (const { name } of processRegistry.getMetricsAsArray())
       this.#registry.registerMetric(processRegistry.getSingleMetric(name)!);

@@ -23,7 +23,7 @@ export interface StoreFigures {
   readonly pendingEvents: number;
   readonly eventsSent: number;
   /** Writes that lost to a concurrent write. */
-  readonly conflicts: Iterable<{ readonly kind: string; readonly rule: string; readonly count: number }>;
+  readonly conflicts: readonly { readonly kind: string; readonly rule: string; readonly count: number }[];
   readonly lostSwaps: number;
   readonly needingPerson: number;
   readonly connections: number;
@@ -66,6 +66,7 @@ const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => n
   edgestore_drain_state: ({ drainState }) => drainState,
   edgestore_merge_pending_keys: ({ mergePending }) => mergePending,
   edgestore_lost_compare_and_swaps_total: ({ lostSwaps }) => lostSwaps,
+  edgestore_lost_writes_total: ({ conflicts }) => conflicts.reduce((sum, { count }) => sum + count, 0),
   edgestore_conflicts_needing_person: ({ needingPerson }) => needingPerson,
   edgestore_kept_deletions_ratio: ({ keptDeletionsRatio }) => keptDeletionsRatio,
   edgestore_damaged_records: ({ damagedRecords }) => damagedRecords,

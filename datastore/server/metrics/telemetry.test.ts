@@ -136,6 +136,7 @@ describe('a scrape', () => {
       etcd_disk_wal_write_bytes_total: 4096,
       etcd_debugging_mvcc_current_revision: 9,
       'edgestore_merge_conflicts_total{kind="opaque",rule="last-writer"}': 2,
+      edgestore_lost_writes_total: 2,
       'edgestore_alarm{type="NOSPACE"}': 1,
       edgestore_single_copy_ops: 3,
       edgestore_single_copy_seconds: 2.5,

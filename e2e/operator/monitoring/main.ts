@@ -22,10 +22,12 @@ import { step } from '../../support/steps.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
+import { checkAlertPanels } from './alert-panels.ts';
 import { checkDiscovery } from './discovery.ts';
 import { startImpostor } from './impostor.ts';
 import { Load } from './load.ts';
 import { Prometheus, type Series } from './prometheus.ts';
+import { RatedSeries } from './rated-series.ts';
 
 /** Names from etcd and prom-client that `promtool check metrics` criticizes. */
 const FOREIGN_NAMES = new RegExp(
@@ -38,6 +40,7 @@ const VARIABLES = { namespace: '.*', job: '.*', instance: 'example-1', __rate_in
 await using dir = TempDir.create('monitoring');
 await using store = await edgestoreCluster({ dir, members: 3, flags: ['--metrics', 'extensive'] });
 await store.start();
+const replicaSeries = await RatedSeries.first(`${store.endpoints[0]}/metrics`);
 await using plane = await ControlPlane.create({
   dir,
   name: 'plane',
@@ -65,6 +68,7 @@ const operator = new Program({
 });
 operator.start();
 await using _operator = { [Symbol.asyncDispose]: async () => void (await operator.stop()) };
+const operatorSeries = await RatedSeries.first(`http://127.0.0.1:${operatorPort}/metrics`);
 await until('the apiserver accepts an EdgeStore', 60, () =>
   plane.api
     .create('/apis/edgestore.dev/v1alpha1/namespaces/default/edgestores', {
@@ -238,6 +242,12 @@ await step('promtool test rules: each alert fires when it should', async () => {
       ),
       `there is no test in which ${name} fires`,
     );
+});
+await step('a panel shows the cause of each alert while it fires', () => checkAlertPanels(dir));
+await step('every series of which a rate is taken has existed from the start', async () => {
+  // A status code that the load does not get.
+  await fetch(`${store.endpoints[0]}/v3/kv/range`, { method: 'POST', body: '{}' });
+  assert.deepEqual([...(await replicaSeries.late()), ...(await operatorSeries.late())], []);
 });
 for (const [name, url] of [
   ['a replica', `${store.endpoints[0]}/metrics`],
