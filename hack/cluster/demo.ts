@@ -4,11 +4,12 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { load as parseYaml } from 'js-yaml';
-import { tool, toolsCache } from '../../e2e/tools/tools.ts';
+import { tool } from '../../e2e/tools/tools.ts';
 import { CLIENT_PORT, credentialsSecretName, selectorLabels } from '../../operator/desired/names.ts';
 import { mergeFields } from '../../operator/desired/pod-template.ts';
 import { ROOT } from '../files.ts';
 import { defaultName, edgestoreImage, versionOf } from '../image/main.ts';
+import { quoted, writeEnvironment } from './demo-environment.ts';
 import { kubeconfigPath } from './kubeconfig.ts';
 import { load, up } from './lifecycle.ts';
 import { folderOf, type Settings, type StoreKind } from './settings.ts';
@@ -16,8 +17,6 @@ import { folderOf, type Settings, type StoreKind } from './settings.ts';
 const STORE = 'autoscaled';
 const HEARTBEAT_MS = 20_000;
 const STAGES = 6;
-
-const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
 
 /** Runs a program with its output on the terminal. */
 async function show(command: string, ...args: string[]): Promise<void> {
@@ -72,22 +71,17 @@ async function createStore({ folder, net }: Settings): Promise<string> {
   const file = join(folder, 'demo.json');
   writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'List', items: [store, service] }));
   await show(tool('kubectl'), 'apply', '-f', file);
-  await show(
-    tool('kubectl'),
-    'wait',
-    'edgestore',
-    STORE,
-    '--for=jsonpath={.status.phase}=Ready',
-    '--timeout=5m',
-  ).catch(async (error: unknown) => {
-    await show(tool('kubectl'), 'describe', 'edgestore', STORE);
-    throw error;
-  });
+  await show(tool('kubectl'), 'wait', 'edgestore', STORE, '--for=condition=Ready', '--timeout=5m').catch(
+    async (error: unknown) => {
+      await show(tool('kubectl'), 'describe', 'edgestore', STORE);
+      throw error;
+    },
+  );
   return `https://${address}`;
 }
 
 /** Saves the client's certificate. @returns a script that sets up a shell for kubectl and etcdctl */
-function writeEnvironment(settings: Settings, endpoint: string): string {
+function setUpClients(settings: Settings, endpoint: string): string {
   const secret = execFileSync(tool('kubectl'), ['get', 'secret', credentialsSecretName(STORE), '-o', 'json']);
   const { data } = JSON.parse(secret.toString()) as { data: Record<string, string> };
   const saved = (key: string): string => {
@@ -95,33 +89,25 @@ function writeEnvironment(settings: Settings, endpoint: string): string {
     writeFileSync(path, Buffer.from(data[key]!, 'base64'), { mode: 0o600 });
     return path;
   };
-  const variables = {
-    KUBECONFIG: kubeconfigPath(settings),
-    ETCDCTL_ENDPOINTS: endpoint,
-    ETCDCTL_CACERT: saved('ca.crt'),
-    ETCDCTL_CERT: saved('tls.crt'),
-    ETCDCTL_KEY: saved('tls.key'),
-  };
-  const lines = [
-    `export PATH=${quoted(`${join(toolsCache(), 'bin')}:${join(ROOT, 'bin')}`)}:"$PATH"`,
-    ...Object.entries(variables).map(([name, value]) => `export ${name}=${quoted(value)}`),
-  ];
-  const script = join(settings.folder, 'env.sh');
-  writeFileSync(script, `${lines.join('\n')}\n`);
-  return script;
+  return writeEnvironment(settings.folder, kubeconfigPath(settings), {
+    endpoints: endpoint,
+    cacert: saved('ca.crt'),
+    cert: saved('tls.crt'),
+    key: saved('tls.key'),
+  });
 }
 
 const nextSteps = (name: string, script: string): string => `
 The EdgeStore "${STORE}" is ready. Make your first put:
 
   . ${quoted(script)}
-  etcdctl put hello world
+  demo-etcdctl put hello world
   kubectl edgestore status
 
-To see it grow, start readers, and watch:
+demo-etcdctl is etcdctl with the address and the certificate of this store. To see the store grow,
+start readers, and watch:
 
-  benchmark range hello --conns=32 --clients=32 --total=2000000 --endpoints="$ETCDCTL_ENDPOINTS" \\
-    --cacert="$ETCDCTL_CACERT" --cert="$ETCDCTL_CERT" --key="$ETCDCTL_KEY" >/dev/null 2>&1 &
+  demo-benchmark range hello --conns=32 --clients=32 --total=2000000 >/dev/null 2>&1 &
   kubectl get est --watch
 
 To remove the cluster with all its data:
@@ -160,5 +146,5 @@ export async function demo(name: string, store: StoreKind): Promise<void> {
   const endpoint = await stage(6, `Creating the store of crds/samples/${STORE}.yaml`, () =>
     createStore(settings),
   );
-  console.log(nextSteps(name, writeEnvironment(settings, endpoint)));
+  console.log(nextSteps(name, setUpClients(settings, endpoint)));
 }
