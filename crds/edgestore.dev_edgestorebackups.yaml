@@ -149,6 +149,12 @@ spec:
               required:
                 - phase
               properties:
+                observedGeneration:
+                  type: integer
+                  description: The metadata.generation that the operator last acted on; -1 until it has seen the resource.
+                  format: int32
+                  minimum: -1
+                  maximum: 2147483647
                 phase:
                   type: string
                   description: State of the backup. Completed and Failed are final.
@@ -264,6 +270,56 @@ spec:
                   type: object
                   description: The spec of the EdgeStore, for `kubectl edgestore restore`.
                   x-kubernetes-preserve-unknown-fields: true
+                conditions:
+                  type: array
+                  description: Conditions of the backup.
+                  items:
+                    type: object
+                    description: A condition, as metav1.Condition.
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
+                      - observedGeneration
+                    properties:
+                      type:
+                        type: string
+                        description: 'Type of the condition. Ready: the backup is complete. Reconciling: it is pending or running. Stalled: it has failed.'
+                        maxLength: 316
+                      status:
+                        type: string
+                        description: Whether the condition applies.
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
+                      reason:
+                        type: string
+                        description: Machine-readable reason for the status, in CamelCase.
+                        maxLength: 1024
+                      message:
+                        type: string
+                        description: Human-readable details.
+                        maxLength: 32768
+                      lastTransitionTime:
+                        type: string
+                        description: When the status of the condition last changed.
+                        maxLength: 64
+                      observedGeneration:
+                        type: integer
+                        description: The metadata.generation that the condition was determined from.
+                        format: int32
+                        minimum: 0
+                        maximum: 2147483647
+                  maxItems: 16
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - type
+              default:
+                phase: Pending
+                observedGeneration: -1
           x-kubernetes-validations:
             - rule: size(self.metadata.name) <= 200
               message: the name must have at most 200 characters

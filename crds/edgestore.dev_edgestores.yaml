@@ -46,6 +46,10 @@ spec:
           type: date
           jsonPath: .metadata.creationTimestamp
           description: Time since the EdgeStore was created
+        - name: Reason
+          type: string
+          jsonPath: .status.reason
+          description: Why the EdgeStore is degraded or not ready
         - name: Primary
           type: string
           jsonPath: .status.primary
@@ -852,7 +856,7 @@ spec:
                   type: integer
                   description: >-
                     Seconds that a replica has to shut down before it is killed. It spends up to two thirds of them on sending its last writes to the other
-                    replicas. Defaults to 60.
+                    replicas. Its pod gets 3 s more, in which it leaves the Services. Defaults to 60.
                   default: 60
                   format: int32
                   minimum: 10
@@ -1331,9 +1335,9 @@ spec:
               properties:
                 observedGeneration:
                   type: integer
-                  description: The metadata.generation that the operator last acted on.
+                  description: The metadata.generation that the operator last acted on; -1 until it has seen the resource.
                   format: int32
-                  minimum: 0
+                  minimum: -1
                   maximum: 2147483647
                 replicas:
                   type: integer
@@ -1383,6 +1387,10 @@ spec:
                     - Hibernated
                     - Refused
                     - Deleting
+                reason:
+                  type: string
+                  description: The reason of Degraded or, without that, why the EdgeStore is not ready. For `kubectl get`.
+                  maxLength: 1024
                 clusterId:
                   type: string
                   description: Cluster ID, in hexadecimal. Set once the first replica has created the cluster.
@@ -1546,10 +1554,12 @@ spec:
                       type:
                         type: string
                         description: >-
-                          Type of the condition. Available: clients can read and write. Progressing: the operator is creating, scaling or updating replicas.
-                          Degraded: something needs attention; message says what. Synced: every replica has caught up with the others. Replicating: a test write
-                          at each replica was read at all others. ScaleInBlocked: a replica cannot be drained within spec.drainTimeout. WriteBound: most of the
-                          load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all data.
+                          Type of the condition. Ready: the EdgeStore matches its spec and, unless it is hibernated, serves clients. Reconciling: it is not
+                          ready yet. Stalled: it will not become ready without a person. Available: clients can read and write. Progressing: the operator is
+                          creating, scaling or updating replicas. Degraded: something needs attention; message says what. Synced: every replica has caught up
+                          with the others. Replicating: a test write at each replica was read at all others. ScaleInBlocked: a replica cannot be drained within
+                          spec.drainTimeout. WriteBound: most of the load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all
+                          data.
                         maxLength: 316
                       status:
                         type: string
@@ -1656,6 +1666,8 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name
+              default:
+                observedGeneration: -1
           x-kubernetes-validations:
             - rule: size(self.metadata.name) <= 44
               message: the name must have at most 44 characters

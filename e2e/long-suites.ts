@@ -124,8 +124,22 @@ export const longSuites: readonly Suite[] = [
     },
   ),
   suite(
+    'operator/readiness',
+    'helm --wait for broken and sound stores, and no failed connection in an update, an eviction or a scale-in',
+    ['e2e/operator/readiness/main.ts'],
+    12,
+    { tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'], debian: ['containers'], root: true, long: true },
+  ),
+  suite(
+    'operator/image-arm64',
+    "The install page's command builds an image in which all programs and libraries are for arm64",
+    ['e2e/operator/image/arm64.ts'],
+    6,
+    { long: true },
+  ),
+  suite(
     'operator/demo',
-    'npm run cluster -- demo, and the put that it prints',
+    "npm run cluster -- demo, the put that it prints, and the README's put in the same shell",
     ['e2e/operator/cluster/demo.ts'],
     12,
     { tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'], debian: ['containers'], root: true, long: true },

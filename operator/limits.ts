@@ -37,6 +37,10 @@ export const REPLICAS_MISMATCH_MS = 1_000;
 export const PRIMARY_PATIENCE_MS = 15_000;
 /** How long the nodes take to learn of a changed Service. kube-proxy applies changes once a second. */
 export const SERVICE_SETTLE_MS = 2_000;
+/** How long a replica goes on serving after its pod has left the Services: that time, and a margin. */
+export const LINGER_S = 3;
+/** How long a drain waits for that, if Kubernetes does not notice that the replica is withdrawn. */
+export const WITHDRAWAL_MAX_S = 15;
 /** How long a handover of the primary may take, apart from the termination of its pod. */
 export const HANDOVER_MS = 10_000;
 /** How long one request waits for the successor to get the writes of a replica. */

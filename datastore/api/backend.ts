@@ -25,6 +25,8 @@ export interface Backend {
   readonly cluster: ClusterOperations;
   readonly maintenance: MaintenanceOperations;
   readonly serving: Serving;
+  /** Whether /readyz is to fail although the replica serves. Absent: never. */
+  readonly isWithdrawn?: () => boolean;
   /** Absent or null: the replica is in no group, and is its own leader. */
   readonly group?: GroupOperations | null;
 }

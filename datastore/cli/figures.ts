@@ -24,6 +24,8 @@ export interface ReplicaFigures {
   readonly dbSizeBytes?: number;
   readonly dbInUseBytes?: number;
   readonly serving?: boolean;
+  /** Only in a group. */
+  readonly isPrimary?: boolean;
   readonly alarms: readonly string[];
   readonly links: readonly PeerLink[];
 }
@@ -54,6 +56,7 @@ export function parseFigures(page: string): ReplicaFigures {
       hasLeader === undefined
         ? undefined
         : hasLeader === 1 || value('edgestore_group_serving_without_majority') === 1,
+    isPrimary: (value('edgestore_group_members') ?? 0) > 0 ? value('etcd_server_is_leader') === 1 : undefined,
     alarms: all('edgestore_alarm')
       .filter((alarm) => alarm.value === 1)
       .map(({ labels }) => labels['type'] ?? ''),

@@ -6,13 +6,19 @@ import { nodeClock } from '../host/node-clock.ts';
 import { AdminAccess } from './admin-access.ts';
 import { adminRoutes } from './admin-routes.ts';
 import type { ReplicaParts } from './replica-parts.ts';
+import { Withdrawal } from './withdrawal.ts';
 
 /** @returns the status, if the request is answered at once */
 function post(parts: ReplicaParts, path: string, query = ''): number {
   const access = new AdminAccess({ readToken: null, clock: nodeClock, log: silent });
   const response = { statusCode: 0, setHeader: () => undefined, end: () => undefined };
   const shedder = new ConnectionShedder(nodeClock, () => 0);
-  adminRoutes(parts, { shedder, closeAll: () => Promise.resolve() }, access, 'admin').get(`POST ${path}`)!(
+  adminRoutes(
+    parts,
+    { shedder, withdrawal: new Withdrawal(nodeClock), closeAll: () => Promise.resolve() },
+    access,
+    'admin',
+  ).get(`POST ${path}`)!(
     {
       method: 'POST',
       headers: { 'content-type': 'application/json' },

@@ -7,7 +7,8 @@
  *
  *   * GET  /admin/drain                  {state, leaving, lacking, obstacle}; lacking: members that lack data
  *     POST /admin/drain[?wait=SECONDS]   starts a drain; responds when it ends, at most after SECONDS
- *     POST /admin/undrain                cancels the drain and serves clients again
+ *     POST /admin/withdraw               fails /readyz, but goes on serving: the step before a drain
+ *     POST /admin/undrain                cancels the drain and the withdrawal, and serves clients again
  *     POST /admin/flush[?wait=SECONDS][&to=NAME]   {flushed}: whether every other member, or this one,
  *                                        durably holds all data
  *     POST /admin/leave                  removes this replica from the cluster for good; it must be drained
@@ -38,6 +39,7 @@ import type { AdminAccess, AdminListener } from './admin-access.ts';
 import { conflictRoutes } from './admin-conflicts.ts';
 import { snapshotHandler } from './admin-snapshot.ts';
 import { alarmsOf, problemsOf, type ReplicaParts } from './replica-parts.ts';
+import type { Withdrawal } from './withdrawal.ts';
 import { forceRemove } from './lifecycle/force-remove.ts';
 
 /** The longest wait that a request may ask for. */
@@ -46,6 +48,7 @@ const WAIT_MAX_S = 3_600;
 export interface ClientConnections {
   readonly shedder: ConnectionShedder;
   readonly calls?: Pick<CallMetrics, 'reading'>;
+  readonly withdrawal: Withdrawal;
   /** Ends every call with `error`, and closes the connections of all clients. */
   readonly closeAll: (error: EtcdError) => Promise<void>;
 }
@@ -59,9 +62,11 @@ export function adminRoutes(
 ): Map<string, HttpHandler> {
   return new Map([
     ...[...openRoutes(parts, connections)].map(([route, handler]) => [route, access.open(handler)] as const),
-    ...[...restrictedRoutes(parts), ...conflictRoutes(parts, access), ...connectionRoutes(connections)].map(
-      ([route, handler]) => [route, access.restricted(handler, listener)] as const,
-    ),
+    ...[
+      ...restrictedRoutes(parts, connections),
+      ...conflictRoutes(parts, access),
+      ...connectionRoutes(connections),
+    ].map(([route, handler]) => [route, access.restricted(handler, listener)] as const),
     ...(listener === 'client-local'
       ? []
       : [['GET /admin/snapshot', access.tokenOnly(snapshotHandler(parts))] as const]),
@@ -80,7 +85,7 @@ const openRoutes = (parts: ReplicaParts, connections: ClientConnections): Map<st
     ['GET /admin/members', (_request, response) => sendJson(response, 200, membersBody(parts))],
   ]);
 
-function restrictedRoutes(parts: ReplicaParts): Map<string, HttpHandler> {
+function restrictedRoutes(parts: ReplicaParts, { withdrawal }: ClientConnections): Map<string, HttpHandler> {
   const { store, replication, drain, log } = parts;
   const respond = (response: HttpResponse, result: Promise<object>): void => {
     result.then(
@@ -106,12 +111,20 @@ function restrictedRoutes(parts: ReplicaParts): Map<string, HttpHandler> {
       },
     ],
     [
+      'POST /admin/withdraw',
+      (_request, response) => {
+        withdrawal.begin();
+        sendJson(response, 200, { withdrawnSeconds: withdrawal.seconds });
+      },
+    ],
+    [
       'POST /admin/undrain',
       (_request, response) =>
         respond(
           response,
           Promise.resolve().then(() => {
             drain.undrain();
+            withdrawal.end();
             return drainBody(parts);
           }),
         ),
@@ -294,11 +307,15 @@ function statusBody(parts: ReplicaParts): object {
 }
 
 /** What clients need to be served, and what they have asked for since the start. */
-function clientsBody({ settings, auth, store }: ReplicaParts, { calls }: ClientConnections): object {
+function clientsBody(
+  { settings, auth, store }: ReplicaParts,
+  { calls, withdrawal }: ClientConnections,
+): object {
   const needsCertificate =
     settings.listenClientUrls.every(({ tls }) => tls) && (settings.clientTls?.trustedCaFile ?? '') !== '';
   const { puts, deletes } = store.kv.stats;
   return {
+    withdrawnSeconds: withdrawal.seconds,
     clientAuth: needsCertificate ? 'certificate' : auth.enabled ? 'user' : 'none',
     load: { ...calls?.reading, writes: puts + deletes, watchEvents: store.watch.stats.eventsSent },
   };

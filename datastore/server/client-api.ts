@@ -13,6 +13,7 @@ import type { LaggingMember } from './lifecycle/lagging-member.ts';
 import { metricsHandler } from './replica-metrics.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 import { loggingSlowRequests } from './slow-requests.ts';
+import { Withdrawal } from './withdrawal.ts';
 
 /** @param lagging null if the replica is in no group */
 export function createClientApi(
@@ -32,13 +33,15 @@ export function createClientApi(
   const hasAdminUrls = settings.listenAdminUrls.length > 0;
   const random = (): number => host.random.float();
   const shedder = new ConnectionShedder(host.clock, random);
+  const withdrawal = new Withdrawal(host.clock);
   const connections: ClientConnections = {
     shedder,
+    withdrawal,
     calls: telemetry.calls,
     closeAll: (error) => api.closeAll(error),
   };
   const api: ApiServer = new ApiServer({
-    backend: backendOf(parts),
+    backend: { ...backendOf(parts), isWithdrawn: () => withdrawal.seconds !== null },
     router: parts.replication.group?.router,
     // Outside a group, a client has only this endpoint, and is better off with an error that says why.
     turnsAway: lagging === null ? undefined : () => parts.serving.refusal() ?? lagging.refusal,

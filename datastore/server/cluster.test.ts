@@ -319,9 +319,13 @@ concurrently('a replica serves again after its drain is cancelled', async ({ clu
   expect((await fetch(`${a.client}/admin/drain`, fromWebPage)).status).toBe(403);
   expect((await fetch(`${a.client}/admin/drain`, { method: 'POST' })).status).toBe(415);
   expect(await put(a, 'x', '0')).toBe(200);
+  await post(a, '/admin/withdraw');
+  expect((await fetch(`${a.client}/readyz`)).status).toBe(503);
+  expect(await put(a, 'x', '0')).toBe(200);
   await post(a, '/admin/drain?wait=20');
   expect(await put(a, 'x', '1')).toBe(503);
   expect((await post(a, '/admin/undrain')).body).toMatchObject({ state: 'serving' });
+  expect((await fetch(`${a.client}/readyz`)).status).toBe(200);
   expect(await put(a, 'x', '1')).toBe(200);
 });
 

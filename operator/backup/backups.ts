@@ -7,6 +7,7 @@ import { timeInName } from '../../datastore/base/text.ts';
 import { kinds } from '../desired/kinds.ts';
 import { backupJob } from '../desired/worker-jobs.ts';
 import { BACKUP_ATTEMPTS, BACKUP_SOURCES_MAX, BACKUP_WRITES_MAX } from '../limits.ts';
+import { applyFirstDeclared } from '../reconcile/status-writer.ts';
 import {
   BACKUP_KIND,
   isFinished,
@@ -21,11 +22,16 @@ import { lagBuckets } from '../resource/status.ts';
 import { canonical } from '../runtime/apply.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import { formatTime } from '../runtime/timestamps.ts';
+import { stamped } from '../status/condition.ts';
+import { backupReadiness, readinessConditions } from '../status/readiness.ts';
 import { expiredBackups } from './schedule.ts';
 import { observeWorker, removeWorker, startWorker, workerInput, type BackupPorts } from './workers.ts';
 
 /** The next status of a backup, and the oldest file that it has kept. */
 type BackupStep = BackupStatus & { readonly oldestKept?: string | undefined };
+
+/** Without the fields that `record` derives from the others. */
+const underived = <T extends BackupStatus>({ observedGeneration: _, conditions: __, ...rest }: T) => rest;
 
 const NO_REPLICA = 'waiting for a replica that is ready';
 
@@ -59,7 +65,8 @@ export async function advanceBackups(
         : begin(ports, store, backup, current, backups);
     if (step.phase === 'Running') current = backup;
     const next = withDeadline(ports, store, backup, step);
-    if (canonical(next) === canonical(backup.status)) continue;
+    if (backup.status !== undefined && canonical(underived(next)) === canonical(underived(backup.status)))
+      continue;
     await record(ports, store, backup, backups, next);
     if (++writes === BACKUP_WRITES_MAX) return;
   }
@@ -151,16 +158,29 @@ async function record(
   if (hasEnded && store !== undefined && isScheduled(backup, store))
     for (const expired of expiredBackups(store, all, status, oldestKept))
       await writer.delete(kinds.backup, expired);
-  const { name, namespace, resourceVersion } = backup.metadata;
-  const written = await applier.forceApply(
-    kinds.backup,
-    {
-      apiVersion: API_VERSION,
-      kind: BACKUP_KIND,
-      metadata: { name, namespace, resourceVersion },
-      status: hasEnded ? { ...status, completionTime: formatTime(clock.wallMs()) } : status,
-    },
-    'status',
+  const { name, namespace, resourceVersion, generation } = backup.metadata;
+  const apply = (fields: BackupStatus): Promise<KubeObject> =>
+    applier.forceApply(
+      kinds.backup,
+      {
+        apiVersion: API_VERSION,
+        kind: BACKUP_KIND,
+        metadata: { name, namespace, resourceVersion },
+        status: fields,
+      },
+      'status',
+    );
+  const plain = underived(hasEnded ? { ...status, completionTime: formatTime(clock.wallMs()) } : status);
+  const conditions = stamped(
+    readinessConditions(backupReadiness(status)),
+    backup.status?.conditions ?? [],
+    generation,
+    clock.wallMs(),
+  );
+  const written = await applyFirstDeclared<BackupStatus>(
+    apply,
+    { ...plain, observedGeneration: generation, conditions },
+    plain,
   );
   informers.backups.setFromWrite(written);
   const action = 'Backup';

@@ -106,7 +106,8 @@ async function load(ports: BackupPorts, key: string, store: EdgeStore): Promise<
     await removeWorker(ports, job);
     return running(`replacing the Job ${name}`);
   }
-  const { result, failures, problem, message } = await observeWorker(ports, job);
+  const claim = ports.informers.byOrdinal('claim', key).get(0);
+  const { result, failures, problem, message } = await observeWorker(ports, job, claim);
   if (result !== null) {
     const { location, revision, keys, sizeBytes } = result;
     return {

@@ -64,7 +64,11 @@ function setUp(store: EdgeStore) {
     events,
     writer: new ObjectWriter(client, applier, (resource) => informers.cacheOf(resource)),
     statusWriter: statusWriter(applier, informers.edgestores, events),
-    podEvents: { warningOf: () => Promise.resolve(null), rejectionOf: () => Promise.resolve(null) },
+    podEvents: {
+      warningOf: () => Promise.resolve(null),
+      claimWarningOf: () => Promise.resolve(null),
+      rejectionOf: () => Promise.resolve(null),
+    },
     metrics: new ResourceMetrics(createMetrics(false)),
     progressOf: () => Promise.resolve(null),
     statefulSetDefaults: {

@@ -9,7 +9,7 @@ import { KEEP_ANNOTATIONS } from '../desired/ownerless.ts';
 import { WORKER_PROGRESS_MS } from '../limits.ts';
 import { SCHEDULE_LABEL, isFinished } from '../resource/backup.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { BackupOverview } from '../resource/status.ts';
+import { UNOBSERVED, type BackupOverview } from '../resource/status.ts';
 import type { ReconcileResult } from '../runtime/controller.ts';
 import { formatTime } from '../runtime/timestamps.ts';
 import type { PendingEvent } from '../scale/plan.ts';
@@ -25,7 +25,8 @@ export async function reconcileBackups(ports: BackupPorts, key: string): Promise
   const store = found?.metadata.deletionTimestamp === undefined ? found : undefined;
   // Without the list, the Job of a running backup would look abandoned.
   if (informers.knowsBackups) await advanceBackups(ports, key, store);
-  if (store?.status !== undefined) await updateStore(ports, key, store);
+  if (store?.status !== undefined && store.status.observedGeneration !== UNOBSERVED)
+    await updateStore(ports, key, store);
   return informers.backupsOf(key).every(isFinished) ? {} : { requeueAfterMs: WORKER_PROGRESS_MS };
 }
 

@@ -8,6 +8,7 @@ import { CONTAINER } from '../desired/names.ts';
 import type { PodTemplateInput } from '../desired/stateful-set.ts';
 import { BACKUP_ATTEMPTS, WORKER_PROGRESS_MS } from '../limits.ts';
 import { ownerKey, type Informers } from '../reconcile/informers.ts';
+import { volumeProblem } from '../reconcile/observation.ts';
 import type { PodEvents } from '../reconcile/pod-events.ts';
 import type { ResourceMetrics } from '../reconcile/resource-metrics.ts';
 import { podSettings, type StatefulSetDefaults } from '../reconcile/stateful-set.ts';
@@ -104,14 +105,19 @@ export async function startWorker(ports: BackupPorts, job: KubeObject): Promise<
   return rejection === null ? working(`starting the Job ${job.metadata.name}`) : failed(0, rejection);
 }
 
-export async function observeWorker(ports: BackupPorts, job: KubeObject): Promise<WorkerState> {
+/** @param claim the claim of a replica that the Job fills */
+export async function observeWorker(
+  ports: BackupPorts,
+  job: KubeObject,
+  claim?: KubeObject,
+): Promise<WorkerState> {
   const { name, uid } = job.metadata;
   const [pod, ...earlier] = podsOf(ports, job).filter(
     ({ metadata }) => metadata.ownerReferences?.[0]?.uid === uid,
   );
   const rejection = await ports.podEvents.rejectionOf(job, pod === undefined);
   if (rejection !== null) return failed(0, rejection);
-  const state = pod === undefined ? working(`starting the Job ${name}`) : await observePod(ports, pod);
+  const state = pod === undefined ? working(`starting the Job ${name}`) : await observePod(ports, pod, claim);
   const { completionTime } = (job['status'] ?? {}) as Plain<V1JobStatus>;
   // The result is lost with its pod, as when the node has been removed. Another Job repeats the work.
   if (completionTime !== undefined && (pod === undefined || hasFailed(pod))) await removeWorker(ports, job);
@@ -153,7 +159,7 @@ async function progress({ clock, progressOf }: BackupPorts, pod: KubeObject): Pr
 }
 
 /** Looks at the container rather than at the status of the Job: a sidecar may run forever. */
-async function observePod(ports: BackupPorts, pod: KubeObject): Promise<WorkerState> {
+async function observePod(ports: BackupPorts, pod: KubeObject, claim?: KubeObject): Promise<WorkerState> {
   const { phase, containerStatuses = [] } = (pod as CachedPod).status;
   const {
     state,
@@ -169,7 +175,11 @@ async function observePod(ports: BackupPorts, pod: KubeObject): Promise<WorkerSt
   }
   // As when its node is drained. Another pod takes its place.
   if (pod.metadata.deletionTimestamp !== undefined) return working(`replacing the pod ${pod.metadata.name}`);
-  const problem = podProblem(pod, await ports.podEvents.warningOf(pod), ports.clock.wallMs())?.message;
+  const { podEvents, clock } = ports;
+  const problem = (
+    (await volumeProblem(claim, pod, podEvents, clock.wallMs())) ??
+    podProblem(pod, await podEvents.warningOf(pod), clock.wallMs())
+  )?.message;
   if (phase === 'Failed') return failed(restartCount + 1, problem ?? 'the pod has failed');
   if (ended !== undefined) {
     const isRunning = state?.terminated === undefined && state?.waiting === undefined;

@@ -433,3 +433,15 @@ test('replicas in a fleet get their name, and a kubeconfig that may come later',
     secret: { secretName: 'admin', defaultMode: 0o440, optional: true },
   });
 });
+
+test('a deleted pod goes on serving while it leaves the Services, unless spec.podTemplate rules that out', () => {
+  const stopping = (spec: object): unknown[] => {
+    const { object } = statefulSet(input({ store: edgestore({ podTemplate: { spec } }) }));
+    const pod = dig(object, 'spec', 'template', 'spec');
+    return [dig(pod, 'containers', 0, 'lifecycle', 'preStop'), dig(pod, 'terminationGracePeriodSeconds')];
+  };
+  expect(stopping({})).toEqual([{ sleep: { seconds: 3 } }, 63]);
+  const preStop = { exec: { command: ['edgestore', 'drain'] } };
+  expect(stopping({ containers: [{ name: 'edgestore', lifecycle: { preStop } }] })).toEqual([preStop, 60]);
+  expect(stopping({ terminationGracePeriodSeconds: 2 })).toEqual([undefined, 2]);
+});

@@ -9,6 +9,7 @@ import type {
   V1Volume,
   V1VolumeMount,
 } from '@kubernetes/client-node';
+import { LINGER_S } from '../limits.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import { hashOf } from '../runtime/apply.ts';
 import type { Plain } from '../plain.ts';
@@ -142,6 +143,21 @@ function environment(store: EdgeStore, host: string): Plain<V1EnvVar>[] {
 const defaultMemoryRequest = ({ liveMemoryRequest }: PodTemplateInput): string =>
   liveMemoryRequest === '256Mi' ? liveMemoryRequest : '128Mi';
 
+/**
+ * How long a deleted pod waits before its replica is told to stop. Until all nodes know that the pod has left
+ * the Services, they send it new connections.
+ * @returns 0 if the apiserver would reject the hook together with `spec.podTemplate`
+ */
+function lingerSeconds({ spec }: EdgeStore): number {
+  // It may contain anything.
+  const { containers = [], terminationGracePeriodSeconds = Infinity } = (spec.podTemplate?.spec ??
+    {}) as Plain<V1PodSpec>;
+  const hasOwnHook = [containers]
+    .flat()
+    .some((each) => each?.name === CONTAINER && each.lifecycle?.preStop !== undefined);
+  return hasOwnHook || terminationGracePeriodSeconds <= LINGER_S ? 0 : LINGER_S;
+}
+
 function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
   const { store, image, imagePullPolicy, clusterDomain, token, keepsQuota, arbitraryUserIds } = input;
   const host = listenHost(store, input.ipv6);
@@ -151,6 +167,7 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
   } = store;
   const tls = tlsVolumes(store);
   const peers = peersConfigMapName(name);
+  const seconds = lingerSeconds(store);
   return {
     ...(spec.nodeSelector === undefined ? {} : { nodeSelector: spec.nodeSelector }),
     affinity: spec.affinity ?? preferDifferentNodes(name),
@@ -168,7 +185,7 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
     // Replicas do not use the apiserver. Service variables such as EDGESTORE_PORT could be taken for options.
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    terminationGracePeriodSeconds: spec.terminationGracePeriodSeconds,
+    terminationGracePeriodSeconds: spec.terminationGracePeriodSeconds + seconds,
     securityContext: {
       runAsNonRoot: true,
       ...(arbitraryUserIds ? {} : { runAsUser: USER, runAsGroup: USER, fsGroup: USER }),
@@ -199,6 +216,7 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
         startupProbe: probe('/livez', 2, 1_800),
         livenessProbe: probe('/livez', 10, 6),
         readinessProbe: probe('/readyz', 2, 2),
+        ...(seconds === 0 ? {} : { lifecycle: { preStop: { sleep: { seconds } } } }),
         // The last log line says why a replica has refused to start, for example because of a damaged file.
         // With this policy, `kubectl describe pod` shows it.
         terminationMessagePolicy: 'FallbackToLogsOnError',

@@ -10,6 +10,7 @@ import { BACKUP_KIND, type EdgeStoreBackup } from '../resource/backup.ts';
 import { API_VERSION, KIND, type EdgeStore } from '../resource/edgestore.ts';
 import { isNotFound, type KubeClient } from '../runtime/client.ts';
 import { pathOf, type KubeObject, type Resource } from '../runtime/objects.ts';
+import { isUnused } from '../status/claim.ts';
 
 const POLL_MS = 500;
 const NO_STATUS = 'waiting for the operator';
@@ -109,7 +110,7 @@ async function checkUnused(context: PluginContext, name: string): Promise<void> 
     path: pathOf(kinds.claim, namespace),
     query: { labelSelector },
   });
-  if (store === undefined && (items as KubeObject[]).length === 0) return;
+  if (store === undefined && (items as KubeObject[]).every(isUnused)) return;
   throw new Error(
     `${store === undefined ? `volumes of ${name} exist` : `${name} exists`}, and a restore never ` +
       'overwrites data. Choose another name, or delete the present data for good: ' +

@@ -14,6 +14,7 @@ import { createClient } from '../runtime/client.ts';
 import type { ApiserverConnection } from '../runtime/apiserver-connection.ts';
 import { pathOf, type KubeObject } from '../runtime/objects.ts';
 import type { Plain } from '../plain.ts';
+import { withLivePrimary } from './primary.ts';
 
 export interface ReplicaSummary extends Partial<ReplicaFigures> {
   readonly pod: string;
@@ -36,8 +37,10 @@ export interface StoreSummary {
   readonly phase?: string;
   /** Set if the operator is down, or if the status does not match the spec or the pods. */
   readonly outdated?: true;
-  /** The pod behind the Service NAME-primary. */
+  /** The primary of the group or, without a group, the pod behind the Service NAME-primary. */
   readonly primary?: string;
+  /** What is known instead, if the replicas of a group do not name exactly one primary. */
+  readonly primaryNote?: string;
   /** The group that the replicas have formed. */
   readonly group?: string;
   readonly clusterId?: string;
@@ -169,7 +172,7 @@ export async function fetchStores(
         (isOperatorDown ||
           (status.observedGeneration ?? 0) < (metadata.generation ?? 0) ||
           status.readyReplicas !== ready);
-      return {
+      return withLivePrimary({
         namespace: metadata.namespace,
         name: metadata.name,
         desired: (isOutdated ? undefined : status?.desiredReplicas) ?? spec.replicas,
@@ -191,7 +194,7 @@ export async function fetchStores(
             ),
           ),
         ),
-      };
+      });
     }),
   );
 }

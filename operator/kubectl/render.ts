@@ -40,6 +40,7 @@ function replicaRow(store: StoreSummary, replica: ReplicaSummary): string[] {
 
 function storeText(store: StoreSummary): string {
   const { namespace, name, phase, ready, desired, clusterId, conditions, replicas } = store;
+  const primary = store.primaryNote ?? (store.primary && `primary ${store.primary}`);
   const summary = [
     store.outdated === true
       ? 'the status is outdated (is the operator running?)'
@@ -47,7 +48,7 @@ function storeText(store: StoreSummary): string {
     `${ready} of ${desired} replicas ready`,
     ...(clusterId === undefined ? [] : [`cluster ${clusterId}`]),
     ...(store.group === undefined ? [] : [`group ${store.group}`]),
-    ...(store.primary === undefined ? [] : [`primary ${store.primary}`]),
+    ...(primary === undefined ? [] : [primary]),
     ...(store.backup === undefined ? [] : [`last backup: ${store.backup.lastSuccessTime ?? 'none'}`]),
   ];
   const parts = [`${namespace}/${name}: ${summary.join(', ')}`];

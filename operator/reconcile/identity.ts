@@ -10,6 +10,7 @@ import { ADOPT_ANNOTATION, type EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import type { Problem } from '../scale/plan.ts';
+import { isUnused } from '../status/claim.ts';
 import { secretText } from '../certificates/tls-secrets.ts';
 
 export interface ClusterIdentity {
@@ -129,5 +130,13 @@ export function resolveIdentity({
     secret: identitySecret(store, token, clusterId),
   };
 }
+
+/**
+ * Whether the claims of an earlier EdgeStore need no decision of a user: each has never had a volume, or is being
+ * deleted. They must still go before the new EdgeStore starts, because they may have another storage class.
+ */
+export const areDisposable = (claims: readonly KubeObject[]): boolean =>
+  claims.length > 0 &&
+  claims.every((claim) => isUnused(claim) || claim.metadata.deletionTimestamp !== undefined);
 
 export const isProblem = (found: ClusterIdentity | Problem): found is Problem => 'reason' in found;

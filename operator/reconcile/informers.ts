@@ -82,10 +82,13 @@ const withDefaults = (object: KubeObject): KubeObject => ({
   spec: { ...specDefaults, ...(object['spec'] as object | undefined) },
 });
 
-/** The status of a finished backup is not written again, and only kubectl reads the spec in it. */
+/** The status of a finished backup is not written again, and the operator reads neither of these fields. */
 const slimBackup = (object: KubeObject): KubeObject =>
   isFinished(object as EdgeStoreBackup)
-    ? { ...object, status: { ...(object as EdgeStoreBackup).status, edgeStoreSpec: undefined } }
+    ? {
+        ...object,
+        status: { ...(object as EdgeStoreBackup).status, edgeStoreSpec: undefined, conditions: undefined },
+      }
     : object;
 
 export class Informers {

@@ -11,6 +11,7 @@ import { deletedClaimsProblem } from '../scale/deleted-claims.ts';
 import type { ClaimState, Problem } from '../scale/plan.ts';
 import type { RepairPod } from '../scale/repair.ts';
 import type { PrimaryPod } from '../scale/primary.ts';
+import { claimProblem, isUnused } from '../status/claim.ts';
 import {
   isReady,
   isRunning,
@@ -110,6 +111,7 @@ export const claimStates = (claims: ReadonlyMap<number, KubeObject>): Map<number
         uid: claim.metadata.uid ?? '',
         deleting: claim.metadata.deletionTimestamp !== undefined,
         lost: (claim['status'] as Plain<V1PersistentVolumeClaimStatus> | undefined)?.phase === 'Lost',
+        unused: isUnused(claim),
       },
     ]),
   );
@@ -160,9 +162,19 @@ export const primaryPods = (store: EdgeStore, { pods, reports, live, desired }: 
 export const replaceAfterMs = ({ spec: { storage } }: EdgeStore): number | null =>
   storage.replaceAfter === undefined ? null : durationMs(storage.replaceAfter);
 
+/** Why a pod gets no volume for this claim. The scheduler's words name neither claim nor storage class. */
+export const volumeProblem = async (
+  claim: KubeObject | undefined,
+  pod: KubeObject,
+  events: PodEvents,
+  nowMs: number,
+): Promise<Problem | null> =>
+  claim === undefined ? null : claimProblem(claim, pod, await events.claimWarningOf(claim), nowMs);
+
 /** The states of all pods, by ordinal. */
 export async function podStates(
   pods: ReadonlyMap<number, KubeObject>,
+  claims: ReadonlyMap<number, KubeObject>,
   events: PodEvents,
   nowMs: number,
 ): Promise<PodState[]> {
@@ -172,7 +184,9 @@ export async function podStates(
       ordinal,
       ready: isReady(pod),
       image: (pod as CachedPod).spec.containers.find(({ name }) => name === CONTAINER)?.image ?? '',
-      problem: podProblem(pod, await events.warningOf(pod), nowMs),
+      problem:
+        (await volumeProblem(claims.get(ordinal), pod, events, nowMs)) ??
+        podProblem(pod, await events.warningOf(pod), nowMs),
     })),
   );
   return states.sort((a, b) => a.ordinal - b.ordinal);

@@ -6,6 +6,7 @@ import { POD_EVENTS_MS, POD_EVENTS_SOON_MS } from '../limits.ts';
 import type { KubeClient } from '../runtime/client.ts';
 import { pathOf, type KubeObject, type Resource } from '../runtime/objects.ts';
 import type { Plain } from '../plain.ts';
+import { isOverdue } from '../status/claim.ts';
 import { hasTellingEvents } from '../status/pod.ts';
 
 /** The core API, because events.k8s.io has no field selectors for the pod in older versions. */
@@ -51,6 +52,8 @@ const REJECTED = /^FailedCreate: .*(is forbidden|is invalid|webhook)/;
 export interface PodEvents {
   /** The warning about a pod, or null if its status says enough. Never rejects. */
   warningOf(pod: KubeObject): Promise<string | null>;
+  /** The warning about a claim that has no volume. Never rejects. */
+  claimWarningOf(claim: KubeObject): Promise<string | null>;
   /** Why the apiserver rejects the pods of a Job or StatefulSet; null if it does not. Never rejects. */
   rejectionOf(owner: KubeObject, lacksPods: boolean): Promise<string | null>;
 }
@@ -90,6 +93,7 @@ export function podEvents(client: KubeClient, clock: Clock, log: Logger): PodEve
   };
   return {
     warningOf: (pod) => read(pod, hasTellingEvents(pod, clock.wallMs()), POD_EVENTS_SOON_MS),
+    claimWarningOf: (claim) => read(claim, isOverdue(claim, clock.wallMs()), POD_EVENTS_SOON_MS),
     async rejectionOf(owner, lacksPods) {
       const { uid = '' } = owner.metadata;
       // A pod is usually missing only for a moment, which is not worth a request.

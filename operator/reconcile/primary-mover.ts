@@ -2,7 +2,7 @@
 import type { Clock } from '../../datastore/host/host.ts';
 import { podName, primaryServiceName } from '../desired/names.ts';
 import { primaryService, routeOf, type PrimaryRoute } from '../desired/primary-service.ts';
-import { HANDOVER_MS } from '../limits.ts';
+import { HANDOVER_MS, LINGER_S } from '../limits.ts';
 import type { ReplicaAddress } from '../replica/replica-api.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import {
@@ -64,7 +64,7 @@ export class PrimaryMover {
     const pods = primaryPods(store, observed);
     const service = informers.of('service', key).get(primaryServiceName(name));
     const route = routeOf(service) ?? firstRoute(store, pods);
-    const terminationMs = store.spec.terminationGracePeriodSeconds * 1_000;
+    const terminationMs = (store.spec.terminationGracePeriodSeconds + LINGER_S) * 1_000;
     const ages = this.#measure(key, route, needsSuccessor(route, pods));
     const step = planPrimary({ route, pods, terminationMs, ...ages });
     const { next, isForced = false } = await this.#follow(key, store, step, route, pods, ages.routeAgeMs);

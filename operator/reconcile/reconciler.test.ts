@@ -43,6 +43,7 @@ function setUp(store: EdgeStore) {
   let version = 1;
   api.answer = ({ method, path, body }) => {
     if (path.endsWith('/events')) return { metadata: { name: '' }, items: foreignEvents };
+    if (method === 'DELETE') log.push(`delete ${path.split('/').at(-1)}`);
     if (method !== 'PATCH') throw notFound();
     const object = body as KubeObject;
     if (path.endsWith('/scale')) {
@@ -78,6 +79,7 @@ function setUp(store: EdgeStore) {
       const report = replicaReports.get(host.split('.')[0] ?? '');
       return report === undefined ? Promise.reject(new Error('unreachable')) : Promise.resolve(report);
     },
+    withdraw: request('withdraw'),
     drain: request('drain'),
     undrain: request('undrain'),
     leave: request('leave'),
@@ -644,4 +646,52 @@ test('a split group is Degraded, and the message names its parts', async () => {
   expect(events).toContain('GroupSplit');
   await hear(groupOf(0), groupOf(1), groupOf(2));
   expect(condition('Degraded')?.status).toBe('False');
+});
+
+const claim = (spec: object, phase = 'Pending'): KubeObject => ({
+  metadata: {
+    name: 'data-shop-0',
+    namespace: 'edge',
+    uid: 'claim-0',
+    creationTimestamp: '2000-01-01T00:00:00Z',
+    labels: { 'app.kubernetes.io/instance': 'shop' },
+  },
+  spec,
+  status: { phase },
+});
+
+test.each<[string, KubeObject, boolean]>([
+  ['has never had a volume', claim({ storageClassName: 'fats' }), true],
+  ['is bound', claim({ volumeName: 'pv' }, 'Bound'), false],
+  ['is about to be bound', claim({ volumeName: 'pv' }), false],
+  ['is being filled from a snapshot', claim({ dataSource: { name: 's' } }), false],
+])('the claim of an earlier EdgeStore that %s', async (_, found, isDeleted) => {
+  const { informers, log, status, reconcile } = setUp(edgestore());
+  informers.cacheOf(kinds.claim)!.set(found);
+  await reconcile();
+  expect(log).toEqual(isDeleted ? ['delete data-shop-0', 'status'] : ['status']);
+  expect(status()?.phase).toBe(isDeleted ? 'Pending' : 'Refused');
+});
+
+test.each([
+  [{ storageClassName: 'fats' }, 'has no volume of the storage class "fats"'],
+  [{}, 'has no volume and no storage class: make one the default of the cluster'],
+])('the status says why a claim with %j is not bound', async (spec, text) => {
+  const { informers, condition, reconcile } = setUp(edgestore());
+  await reconcile();
+  informers.cacheOf(kinds.claim)!.set(claim({ ...spec, resources: { requests: { storage: '1Gi' } } }));
+  const message = 'pod has unbound immediate PersistentVolumeClaims. not found';
+  informers.cacheOf(kinds.pod)!.set({
+    metadata: { ...claim({}).metadata, name: 'shop-0', uid: 'pod-0' },
+    spec: { containers: [] },
+    status: {
+      phase: 'Pending',
+      conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message }],
+    },
+  });
+  await reconcile();
+  expect(condition('Degraded')).toMatchObject({
+    reason: 'VolumeNotBound',
+    message: `shop-0: the claim data-shop-0 ${text}`,
+  });
 });

@@ -4,23 +4,25 @@
  * on them; comments say why. The status is written even if other writes fail.
  */
 import type { Logger } from '../../datastore/host/log.ts';
+import { kinds } from '../desired/kinds.ts';
 import { identitySecretName } from '../desired/names.ts';
 import { ACTIVE_REQUEUE_MS, DEGRADED_REQUEUE_MS, FAILURE_REPORTED_MS } from '../limits.ts';
 import type { ReplicaApi } from '../replica/replica-api.ts';
 import { durationMs } from '../resource/duration.ts';
-import { awaitsBootstrap, desiredReplicas, type EdgeStore } from '../resource/edgestore.ts';
+import { awaitsBootstrap, desiredReplicas, wasUpdating, type EdgeStore } from '../resource/edgestore.ts';
 import { isConflict } from '../runtime/client.ts';
 import type { ReconcileResult } from '../runtime/controller.ts';
 import type { EventRecorder } from '../runtime/events.ts';
+import type { KubeObject } from '../runtime/objects.ts';
 import { planScale, type Problem, type ScalePlan } from '../scale/plan.ts';
 import type { RepairPlan } from '../scale/repair.ts';
 import type { Rollout } from '../scale/rollout.ts';
-import { isReady } from '../status/pod.ts';
+import { isReady, notReadyMs } from '../status/pod.ts';
 import { reportedProblems } from '../status/problems.ts';
 import { computeStatus } from '../status/status.ts';
 import type { AutoscaledReplicas } from './autoscaled-replicas.ts';
 import type { ConnectionBalancer } from './connection-balancer.ts';
-import { isProblem, resolveIdentity, type ClusterIdentity } from './identity.ts';
+import { areDisposable, isProblem, resolveIdentity, type ClusterIdentity } from './identity.ts';
 import { LoadMeter } from './load-meter.ts';
 import {
   recordCluster,
@@ -84,26 +86,51 @@ export class Reconciler {
       this.#failingSince.delete(key);
       return {};
     }
+    const claims = informers.byOrdinal('claim', key);
     const identity = resolveIdentity({
       store,
       secret: informers.of('secret', key).get(identitySecretName(store.metadata.name)),
-      claims: [...informers.byOrdinal('claim', key).keys()],
+      claims: [...claims.keys()],
       statefulSet: informers.of('statefulSet', key).get(store.metadata.name),
     });
-    return isProblem(identity) ? this.#refuse(key, store, identity, null) : this.#run(key, store, identity);
+    if (!isProblem(identity)) return this.#run(key, store, identity);
+    return store.status?.clusterId === undefined && !store.spec.paused && areDisposable([...claims.values()])
+      ? this.#dispose(key, store, [...claims.values()])
+      : this.#standBy(key, store, { refused: identity }, null);
+  }
+
+  /** Deletes the claims of an earlier EdgeStore that have never had a volume, and waits until all are gone. */
+  async #dispose(key: string, store: EdgeStore, claims: readonly KubeObject[]): Promise<ReconcileResult> {
+    const { informers, writer } = this.#options;
+    const { name } = store.metadata;
+    // The StatefulSet would create its claims again.
+    const hasStatefulSet = informers.of('statefulSet', key).has(name);
+    for (const claim of hasStatefulSet ? [] : claims)
+      // Only if it is unchanged: it may just have got a volume.
+      if (claim.metadata.deletionTimestamp === undefined)
+        await writer.delete(kinds.claim, claim, { unchanged: true });
+    const what = hasStatefulSet ? `the StatefulSet ${name}` : `the claims data-${name}-N`;
+    return this.#standBy(
+      key,
+      store,
+      { waitingFor: `waiting for the deletion of ${what} of an earlier EdgeStore` },
+      null,
+    );
   }
 
   /**
-   * Reports a problem that a user must resolve first, and does nothing else. The replicas may be running, so
+   * Reports why the operator cannot act on the spec, and does nothing else. The replicas may be running, so
    * the status keeps what a later run needs.
+   * @param why `refused`: a user must resolve this problem first
    */
-  async #refuse(
+  async #standBy(
     key: string,
     store: EdgeStore,
-    refused: Problem,
+    why: { readonly refused?: Problem; readonly waitingFor?: string },
     clusterId: string | null,
   ): Promise<ReconcileResult> {
     const { informers, podEvents, clock, metrics } = this.#options;
+    const { refused = null, waitingFor = null } = why;
     const current =
       liveStatefulSet(informers.of('statefulSet', key).get(store.metadata.name))?.replicas ?? null;
     const desired = desiredReplicas(store, undefined, current);
@@ -115,7 +142,12 @@ export class Reconciler {
       lastScaleTime: store.status?.lastScaleTime,
       current,
       hibernated: store.spec.hibernated && current === 0,
-      pods: await podStates(informers.byOrdinal('pod', key), podEvents, clock.wallMs()),
+      pods: await podStates(
+        informers.byOrdinal('pod', key),
+        informers.byOrdinal('claim', key),
+        podEvents,
+        clock.wallMs(),
+      ),
       volumes: new Map(),
       reports: new Map(),
       primary: store.status?.primary,
@@ -123,7 +155,7 @@ export class Reconciler {
       drain: store.status?.drain ?? null,
       scaleInBlocked: null,
       updating: false,
-      waitingFor: null,
+      waitingFor,
       probe: { result: 'unknown', message: '' },
       refused,
       problems: [],
@@ -132,10 +164,10 @@ export class Reconciler {
     await this.#options.statusWriter.write(
       store,
       status,
-      known ? [] : [{ type: 'Warning', reason: refused.reason, note: refused.message }],
+      known || refused === null ? [] : [{ type: 'Warning', reason: refused.reason, note: refused.message }],
     );
     metrics.update(key, status, current ?? 0, desired);
-    return this.#requeue(false);
+    return this.#requeue(refused === null);
   }
 
   async #run(key: string, store: EdgeStore, identity: ClusterIdentity): Promise<ReconcileResult> {
@@ -162,7 +194,7 @@ export class Reconciler {
     const { secret } = identity;
     if (secret !== null) {
       const refused = await attempt(null, () => writer.write(store, secret, { ownerOptional: true }));
-      if (refused !== null) return this.#refuse(key, store, refused, identity.clusterId);
+      if (refused !== null) return this.#standBy(key, store, { refused }, identity.clusterId);
       if (identity.adopts && failure === null && !paused)
         events.push({
           type: 'Normal',
@@ -193,7 +225,7 @@ export class Reconciler {
 
     const unwritten = {
       partition: live?.rollout.partition ?? 0,
-      updating: store.status?.phase === 'Updating',
+      updating: wasUpdating(store),
       waitingFor: null,
       isWritten: false,
     };
@@ -228,7 +260,7 @@ export class Reconciler {
       lastScaleTime: autoscaler?.lastScaleTime ?? store.status?.lastScaleTime,
       current: live === null ? null : scale.replicas,
       hibernated: store.spec.hibernated && clusterId !== null && scale.drain === null && scale.replicas === 0,
-      pods: await podStates(pods, this.#options.podEvents, clock.wallMs()),
+      pods: await podStates(pods, informers.byOrdinal('claim', key), this.#options.podEvents, clock.wallMs()),
       volumes: observed.volumes,
       reports,
       primary,
@@ -238,6 +270,7 @@ export class Reconciler {
       scaleInBlocked: scale.scaleInBlocked,
       updating: rollout.updating,
       waitingFor: rollout.waitingFor,
+      hasFailed: failure !== null,
       probe: this.#options.probe.check(key, store, pods, informers.of('secret', key), isSettled),
       refused: null,
       problems,
@@ -305,6 +338,7 @@ export class Reconciler {
         scaleOutBlocked: null,
         inProgress: false,
       };
+    const nowMs = this.#options.clock.wallMs();
     return planScale({
       name: store.metadata.name,
       desired,
@@ -315,11 +349,12 @@ export class Reconciler {
       stopped: (store.status?.replicaStatus ?? []).filter(({ state }) => state === 'Stopped').length,
       drain,
       pods: new Set(pods.keys()),
+      notReadyMs: new Map([...pods].map(([ordinal, pod]) => [ordinal, notReadyMs(pod, nowMs)])),
       claims: claimStates(this.#options.informers.byOrdinal('claim', key)),
       hasDeletedClaim: deletedClaims !== null,
       reports,
       drainTimeoutMs: durationMs(store.spec.drainTimeout),
-      nowMs: this.#options.clock.wallMs(),
+      nowMs,
     });
   }
 

@@ -10,7 +10,7 @@ import {
 } from '../desired/stateful-set.ts';
 import { PARTITION_CLOSED } from '../limits.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
-import type { EdgeStore } from '../resource/edgestore.ts';
+import { wasUpdating, type EdgeStore } from '../resource/edgestore.ts';
 import type { Plain } from '../plain.ts';
 import type { KubeObject } from '../runtime/objects.ts';
 import type { PendingEvent, Problem } from '../scale/plan.ts';
@@ -112,7 +112,7 @@ export async function writeStatefulSet(
       })),
     draining,
     hasDeletedClaim,
-    wasUpdating: store.status?.phase === 'Updating',
+    wasUpdating: wasUpdating(store),
   });
   const { partition } = rollout;
   // The resourceVersion makes the write fail if the StatefulSet has changed: an operator that has lost its

@@ -35,6 +35,24 @@ function forOlderCrd({
 const isUndeclared = (error: unknown): boolean =>
   error instanceof ApiError && error.message.includes('not declared in schema');
 
+/**
+ * Writes the first form of a status whose fields the CRD has. The CRD may be older than the operator, for
+ * example while Helm rolls back a release.
+ */
+export async function applyFirstDeclared<T>(
+  apply: (status: T) => Promise<KubeObject>,
+  status: T,
+  ...older: readonly T[]
+): Promise<KubeObject> {
+  try {
+    return await apply(status);
+  } catch (error) {
+    const [next, ...rest] = older;
+    if (next === undefined || !isUndeclared(error)) throw error;
+    return applyFirstDeclared(apply, next, ...rest);
+  }
+}
+
 /** The EdgeStore as the subject of an Event. Objects from a list have no apiVersion and kind. */
 export const eventSubject = (store: EdgeStore): KubeObject => ({
   ...(store as unknown as KubeObject),
@@ -77,20 +95,18 @@ export const statusWriter = (applier: Applier, cache: Cache, recorder: EventReco
           },
           'status',
         );
-      const written = await apply(status)
-        .catch((error: unknown) => {
-          // The CRD is older than the operator, for example while Helm rolls back a release.
-          if (!isUndeclared(error)) throw error;
-          const { primary: _, ...withoutPrimary } = status;
-          return apply(withoutPrimary).catch((again: unknown) => {
-            if (!isUndeclared(again)) throw again;
-            return apply(forOlderCrd(withoutPrimary));
-          });
-        })
-        .catch((error: unknown) => {
-          record(events.filter(({ reason }) => UNREPEATED.has(reason)));
-          throw error;
-        });
+      const { reason: _reason, ...withoutReason } = status;
+      const { primary: _primary, ...withoutPrimary } = withoutReason;
+      const written = await applyFirstDeclared(
+        apply,
+        status,
+        withoutReason,
+        withoutPrimary,
+        forOlderCrd(withoutPrimary),
+      ).catch((error: unknown) => {
+        record(events.filter(({ reason }) => UNREPEATED.has(reason)));
+        throw error;
+      });
       cache.setFromWrite(written);
     }
     record(events);

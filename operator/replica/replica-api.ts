@@ -78,6 +78,8 @@ export interface ReplicaReport {
   // Older versions report none of the following.
   readonly group?: GroupReport | null;
   readonly load?: LoadReport;
+  /** For how long the replica has failed its readiness probe on request; null: it does not. */
+  readonly withdrawnSeconds?: number | null;
   /** What a client must have to be served. */
   readonly clientAuth?: 'certificate' | 'user' | 'none';
 }
@@ -101,6 +103,8 @@ export class ReplicaRejection extends Error {}
 export interface ReplicaApi {
   /** @throws Error if the replica cannot be reached in time */
   status(address: ReplicaAddress): Promise<ReplicaReport>;
+  /** Makes the pod not ready, while the replica goes on serving. `undrain` ends that. */
+  withdraw(address: ReplicaAddress): Promise<void>;
   /** Starts the drain, and does not wait for it to finish. */
   drain(address: ReplicaAddress): Promise<void>;
   /** @throws ReplicaRejection if the replica has already asked to leave */
@@ -211,6 +215,7 @@ export function httpReplicaApi(
   };
   return {
     status: async (address) => (await request(address, 'GET', '/admin/status')) as ReplicaReport,
+    withdraw: async (address) => void (await request(address, 'POST', '/admin/withdraw')),
     drain: async (address) => void (await request(address, 'POST', '/admin/drain')),
     undrain: async (address) => void (await request(address, 'POST', '/admin/undrain')),
     leave: async (address) => void (await request(address, 'POST', '/admin/leave')),

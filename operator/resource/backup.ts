@@ -1,8 +1,8 @@
 /** The EdgeStoreBackup resource: one backup of an EdgeStore. */
 import { GROUP, VERSION, column, type EdgeStore } from './edgestore.ts';
-import { choice, kubernetesObject, object, optional, text, type Infer } from './schema.ts';
+import { choice, kubernetesObject, list, object, optional, text, whenAbsent, type Infer } from './schema.ts';
 import { backupTarget } from './spec/backup.ts';
-import { transferFields } from './status.ts';
+import { UNOBSERVED, conditionOf, observedGeneration, transferFields } from './status.ts';
 
 export const BACKUP_KIND = 'EdgeStoreBackup';
 export const BACKUP_PLURAL = 'edgestorebackups';
@@ -24,7 +24,8 @@ const spec = object(
   { rules: [{ rule: 'self == oldSelf', message: 'spec is immutable: create another EdgeStoreBackup' }] },
 );
 
-const status = object('Progress and result of the backup. Written by the operator.', {
+const statusFields = {
+  observedGeneration,
   phase: choice('State of the backup. Completed and Failed are final.', [
     'Pending',
     'Running',
@@ -36,7 +37,21 @@ const status = object('Progress and result of the backup. Written by the operato
   path: optional(text('Path of the file below the prefix of target.', { maxLength: 768 })),
   edgeStoreUID: optional(text('UID of the EdgeStore.', { maxLength: 64 })),
   edgeStoreSpec: optional(kubernetesObject('The spec of the EdgeStore, for `kubectl edgestore restore`.')),
-});
+  conditions: optional(
+    list(
+      'Conditions of the backup.',
+      conditionOf(
+        'Ready: the backup is complete. Reconciling: it is pending or running. Stalled: it has failed.',
+      ),
+      { keys: ['type'], maxItems: 16 },
+    ),
+  ),
+};
+
+const status = whenAbsent(
+  object('Progress and result of the backup. Written by the operator.', statusFields),
+  { phase: 'Pending', observedGeneration: UNOBSERVED },
+);
 
 export type BackupStatus = Infer<typeof status>;
 

@@ -90,6 +90,12 @@ export const awaitsBootstrap = ({ spec, status }: EdgeStore): boolean =>
 export const isGroup = ({ spec, status }: EdgeStore): boolean =>
   spec.group !== undefined && status?.group === spec.group;
 
+/** Whether the last run was in a rolling update. The phase Degraded hides that. */
+export const wasUpdating = ({ status }: EdgeStore): boolean =>
+  status?.phase === 'Updating' ||
+  status?.conditions?.some(({ type, reason }) => type === 'Progressing' && reason === 'RollingUpdate') ===
+    true;
+
 /** The CRD in crds/. */
 export function customResourceDefinition(): object {
   return {
@@ -131,6 +137,7 @@ export function customResourceDefinition(): object {
             ),
             column('Status', 'string', '.status.phase', 'Summary of the conditions'),
             column('Age', 'date', '.metadata.creationTimestamp', 'Time since the EdgeStore was created'),
+            column('Reason', 'string', '.status.reason', 'Why the EdgeStore is degraded or not ready'),
             column('Primary', 'string', '.status.primary', 'The pod of the primary', 1),
             column('Cluster', 'string', '.status.clusterId', 'Cluster ID', 1),
             column('Image', 'string', '.status.image', 'Container image of the replicas', 1),

@@ -201,3 +201,9 @@ export const optional = <T>({ json }: ResourceField<T, boolean>): ResourceField<
   json,
   optional: true,
 });
+
+/** A default for the whole object only. Its fields get none where the object exists. */
+export const whenAbsent = <T>(object: ResourceField<T>, value: NoInfer<T>): ResourceField<T> => ({
+  ...object,
+  json: { ...object.json, default: value },
+});

@@ -187,7 +187,8 @@ export const specSchema = object(
     ),
     terminationGracePeriodSeconds: integer(
       `Seconds that a replica has to shut down before it is killed. It spends up to two thirds of them on
-       sending its last writes to the other replicas. Defaults to 60.`,
+       sending its last writes to the other replicas. Its pod gets 3 s more, in which it leaves the Services. Defaults
+       to 60.`,
       10,
       3_600,
       { default: 60 },

@@ -11,6 +11,7 @@ import {
   object,
   optional,
   text,
+  whenAbsent,
   type Infer,
 } from './schema.ts';
 
@@ -23,27 +24,48 @@ export const conditionTypes = [
   'ScaleInBlocked',
   'WriteBound',
   'OpenToAll',
+  'Ready',
+  'Reconciling',
+  'Stalled',
 ] as const;
 
-const condition = object('A condition, as metav1.Condition.', {
-  type: text(
-    `Type of the condition. Available: clients can read and write. Progressing: the operator is
+/** @param types says what each type means */
+export const conditionOf = (types: string) =>
+  object('A condition, as metav1.Condition.', {
+    type: text(`Type of the condition. ${types}`, { maxLength: 316 }),
+    status: choice('Whether the condition applies.', ['True', 'False', 'Unknown']),
+    reason: text('Machine-readable reason for the status, in CamelCase.', { maxLength: 1024 }),
+    message: text('Human-readable details.', { maxLength: 32_768 }),
+    lastTransitionTime: text('When the status of the condition last changed.', { maxLength: 64 }),
+    observedGeneration: integer(
+      'The metadata.generation that the condition was determined from.',
+      0,
+      2_147_483_647,
+    ),
+  });
+
+/**
+ * The default of `status.observedGeneration`. kstatus takes a resource without any status for ready, as a new
+ * one would be until the operator has seen it.
+ */
+export const UNOBSERVED = -1;
+
+export const observedGeneration = optional(
+  integer(
+    'The metadata.generation that the operator last acted on; -1 until it has seen the resource.',
+    UNOBSERVED,
+    2_147_483_647,
+  ),
+);
+
+const condition = conditionOf(
+  `Ready: the EdgeStore matches its spec and, unless it is hibernated, serves clients. Reconciling: it is not
+     ready yet. Stalled: it will not become ready without a person. Available: clients can read and write. Progressing: the operator is
      creating, scaling or updating replicas. Degraded: something needs attention; message says what. Synced:
      every replica has caught up with the others. Replicating: a test write at each replica was read at
      all others. ScaleInBlocked: a replica cannot be drained within spec.drainTimeout. WriteBound: most of the
      load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all data.`,
-    { maxLength: 316 },
-  ),
-  status: choice('Whether the condition applies.', ['True', 'False', 'Unknown']),
-  reason: text('Machine-readable reason for the status, in CamelCase.', { maxLength: 1024 }),
-  message: text('Human-readable details.', { maxLength: 32_768 }),
-  lastTransitionTime: text('When the status of the condition last changed.', { maxLength: 64 }),
-  observedGeneration: integer(
-    'The metadata.generation that the condition was determined from.',
-    0,
-    2_147_483_647,
-  ),
-});
+);
 
 /** Lag is reported in steps: an exact value would change, and be written, every few seconds. */
 export const lagBuckets = ['CaughtUp', 'Behind', 'FarBehind', 'Unknown'] as const;
@@ -160,10 +182,8 @@ const fleet = object('The link to the hub of a fleet.', {
   message: optional(text('Why none does.', { maxLength: 2_048 })),
 });
 
-export const statusSchema = object('Observed state of the EdgeStore. Written by the operator.', {
-  observedGeneration: optional(
-    integer('The metadata.generation that the operator last acted on.', 0, 2_147_483_647),
-  ),
+const statusFields = {
+  observedGeneration,
   replicas: optional(integer('Number of pods that exist.', 0, 256)),
   readyReplicas: optional(integer('Number of pods that are ready.', 0, 256)),
   desiredReplicas: optional(
@@ -200,6 +220,11 @@ export const statusSchema = object('Observed state of the EdgeStore. Written by 
       ],
     ),
   ),
+  reason: optional(
+    text('The reason of Degraded or, without that, why the EdgeStore is not ready. For `kubectl get`.', {
+      maxLength: 1024,
+    }),
+  ),
   clusterId: optional(
     text('Cluster ID, in hexadecimal. Set once the first replica has created the cluster.', {
       maxLength: 16,
@@ -223,7 +248,12 @@ export const statusSchema = object('Observed state of the EdgeStore. Written by 
   fleet: optional(fleet),
   conditions: optional(list('Conditions of the EdgeStore.', condition, { keys: ['type'], maxItems: 16 })),
   replicaStatus: optional(list('Status of each replica.', replica, { keys: ['name'], maxItems: 256 })),
-});
+};
+
+export const statusSchema = whenAbsent(
+  object('Observed state of the EdgeStore. Written by the operator.', statusFields),
+  { observedGeneration: UNOBSERVED },
+);
 
 export type EdgeStoreStatus = Infer<typeof statusSchema>;
 export type BootstrapStatus = Infer<typeof bootstrap>;

@@ -297,3 +297,40 @@ describe('special cases', () => {
     ).toMatchObject({ replicas: 3, scaleOutBlocked: { reason: 'VolumeTerminating' }, inProgress: true });
   });
 });
+
+describe('a replica leaves the Services before it refuses clients', () => {
+  const step = (
+    withdrawnSeconds: number | null | undefined,
+    notReadyMs: number,
+    more: Partial<ScaleInput> = {},
+  ) =>
+    plan({
+      desired: 2,
+      drain: record(2),
+      reports: reports([0, 1, 2], { 2: { withdrawnSeconds } }),
+      notReadyMs: new Map([[2, notReadyMs]]),
+      ...more,
+    });
+  test('it is drained when its pod has not been ready for a while', () => {
+    expect(step(null, 0).action).toEqual({ type: 'withdraw', ordinal: 2 });
+    expect(step(5, 0).action).toBeNull();
+    expect(step(5, 1_000).action).toBeNull();
+    expect(step(7, 3_000).action).toEqual({ type: 'drain', ordinal: 2 });
+  });
+  test('a pod that stays ready, or an older image, does not block the drain', () => {
+    expect(step(15, 0).action?.type).toBe('drain');
+    expect(step(undefined, 0).action?.type).toBe('drain');
+  });
+  test('the wait does not use up a short timeout', () =>
+    expect(step(5, 0, { drainTimeoutMs: 55_000 }).scaleInBlocked).toBeNull());
+  test('it returns if it is desired again', () =>
+    expect(step(1, 0, { desired: 3 }).action).toEqual({ type: 'undrain', ordinal: 2 }));
+});
+
+test('a claim that has never had a volume does not block scaling out', () => {
+  const claims = new Map([
+    ...claimsOf(0, 1, 2),
+    [3, { uid: 'c', deleting: false, lost: false, unused: true }],
+  ]);
+  expect(plan({ desired: 4, claims })).toMatchObject({ replicas: 4, scaleOutBlocked: null });
+});

@@ -4,14 +4,15 @@
  *
  * Scaling out adds all replicas at once. Scaling in removes one replica at a time, the highest ordinal first:
  *
- *     drain recorded in status ─► draining ─► drained ─► left the cluster ─► StatefulSet − 1
- *                                    │          ─► pod deleted ─► claim deleted ─► record deleted
+ *     drain recorded in status ─► out of the Services ─► draining ─► drained ─► left the cluster
+ *                                    │          ─► StatefulSet − 1 ─► pod, claim and record deleted
  *                                    └─ cancelled if the replica is desired again
  *
  * A replica that has asked to leave the cluster cannot serve again, so from then on scaling in is always
  * finished.
  */
 import { claimName, podName } from '../desired/names.ts';
+import { LINGER_S, WITHDRAWAL_MAX_S } from '../limits.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
 import type { DrainRecord } from '../resource/status.ts';
 import { formatTime } from '../runtime/timestamps.ts';
@@ -21,6 +22,8 @@ export interface ClaimState {
   readonly deleting: boolean;
   /** Whether its PersistentVolume no longer exists. */
   readonly lost: boolean;
+  /** Whether it has never had a volume. */
+  readonly unused?: boolean;
 }
 
 export interface ScaleInput {
@@ -41,6 +44,8 @@ export interface ScaleInput {
   readonly drain: DrainRecord | null;
   /** Ordinals of the existing pods. */
   readonly pods: ReadonlySet<number>;
+  /** For how long each pod has not been ready; 0 if it is ready. */
+  readonly notReadyMs?: ReadonlyMap<number, number>;
   readonly claims: ReadonlyMap<number, ClaimState>;
   /** Whether a replica loses its volume when its pod ends. Then no replica is stopped or removed. */
   readonly hasDeletedClaim?: boolean;
@@ -51,13 +56,15 @@ export interface ScaleInput {
 }
 
 export type ScaleAction =
-  | { readonly type: 'drain' | 'undrain' | 'leave'; readonly ordinal: number }
+  | { readonly type: 'withdraw' | 'drain' | 'undrain' | 'leave'; readonly ordinal: number }
   | { readonly type: 'deleteClaim'; readonly ordinal: number; readonly uid: string };
 
 /** Reason and message of a condition that needs attention. */
 export interface Problem {
   readonly reason: string;
   readonly message: string;
+  /** The EdgeStore serves as its spec asks, and so is Ready despite the problem. */
+  readonly isAdvisory?: boolean;
 }
 
 /** An Event to be recorded after the write of the status. */
@@ -167,8 +174,8 @@ function scaleOut({ name, desired, claims, reports }: ScaleInput, current: numbe
   for (let ordinal = current; ordinal < desired; ordinal++) {
     const claim = claims.get(ordinal);
     const pod = podName(name, ordinal);
-    if (claim === undefined || configuration?.members.some((member) => member.name === pod) === true)
-      continue;
+    if (claim === undefined || (claim.unused === true && !claim.deleting)) continue;
+    if (configuration?.members.some((member) => member.name === pod) === true) continue;
     return plan(ordinal, {
       scaleOutBlocked: unusableClaim(claimName(name, ordinal), pod, claim, configuration !== null),
       inProgress: true,
@@ -224,7 +231,7 @@ function continueDrain(input: ScaleInput, current: number, drain: DrainRecord): 
     // before a new replica can take its place.
     if (report.drain.leaving === true)
       return draining({ replicas, scaleOutBlocked, action: { type: 'leave', ordinal } });
-    if (report.drain.state !== 'serving')
+    if (report.drain.state !== 'serving' || typeof report.withdrawnSeconds === 'number')
       return draining({ replicas, scaleOutBlocked, action: { type: 'undrain', ordinal } });
     return plan(replicas, {
       scaleOutBlocked,
@@ -240,11 +247,25 @@ function continueDrain(input: ScaleInput, current: number, drain: DrainRecord): 
     case 'draining':
       return draining({ scaleInBlocked });
     case 'serving':
-      return draining({ action: { type: 'drain', ordinal }, scaleInBlocked });
+      return draining({ action: stepBeforeDrain(input, ordinal, report), scaleInBlocked });
     case 'drained':
       if (input.hasDeletedClaim === true) return draining({});
       return draining({ action: { type: 'leave', ordinal }, scaleInBlocked });
   }
+}
+
+/** A draining replica refuses its clients, so its pod must have left the Services before. */
+function stepBeforeDrain(
+  { notReadyMs }: ScaleInput,
+  ordinal: number,
+  { withdrawnSeconds }: ReplicaReport,
+): ScaleAction | null {
+  if (withdrawnSeconds === null) return { type: 'withdraw', ordinal };
+  const isDue =
+    withdrawnSeconds === undefined ||
+    withdrawnSeconds >= WITHDRAWAL_MAX_S ||
+    (notReadyMs?.get(ordinal) ?? 0) >= LINGER_S * 1_000;
+  return isDue ? { type: 'drain', ordinal } : null;
 }
 
 /** What delays a drain; null until the drain timeout has passed. */
@@ -253,7 +274,10 @@ function drainProblem(
   { ordinal, pod, since }: DrainRecord,
   report: ReplicaReport | undefined,
 ): Problem | null {
-  if (nowMs - Date.parse(since) <= drainTimeoutMs) return null;
+  // The withdrawal does not count: the timeout may be shorter.
+  const isWithdrawing = report?.drain.state === 'serving' && report.withdrawnSeconds !== undefined;
+  if (nowMs - Date.parse(since) <= drainTimeoutMs + (isWithdrawing ? WITHDRAWAL_MAX_S * 1_000 : 0))
+    return null;
   if (report === undefined)
     return {
       reason: 'ReplicaUnreachable',

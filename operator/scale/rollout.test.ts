@@ -98,3 +98,7 @@ test('an update lasts until its last pod is ready, even if Kubernetes has finish
     false,
   ]);
 });
+test('a pod that is not ready is not said to be catching up', () =>
+  expect(plan([pod(0, 'a'), pod(1, 'b', { ready: false, caughtUp: false })]).waitingFor).toBe(
+    'replica 1 has been updated, but is not ready',
+  ));

@@ -86,7 +86,9 @@ export function planRollout(input: RolloutInput): Rollout {
     (pod) => pod.revision === live.updateRevision && !(pod.ready && (pod.caughtUp || isReplacing)),
   );
   if (behind !== undefined)
-    return wait(`replica ${behind.ordinal} has been updated and is still catching up`);
+    return wait(
+      `replica ${behind.ordinal} has been updated, but ${behind.ready ? 'is not known to have caught up' : 'is not ready'}`,
+    );
   // A replica that is not ready can always be replaced: the update may be what repairs it.
   if (next.ready && draining) return wait('a replica is being drained');
   const otherReady = pods.filter((pod) => pod.ordinal !== next.ordinal && pod.ready).length;

@@ -45,8 +45,10 @@ export interface StatusInput {
   readonly drain: DrainRecord | null;
   readonly scaleInBlocked: Problem | null;
   readonly updating: boolean;
-  /** Why the rolling update does not continue yet. */
+  /** Why the rolling update does not continue yet, or why the first replica does not start. */
   readonly waitingFor: string | null;
+  /** Whether a write of this run has failed. */
+  readonly hasFailed?: boolean;
   readonly probe: ProbeState;
   /** The operator does nothing until a user has resolved this problem. */
   readonly refused: Problem | null;

@@ -24,6 +24,12 @@ const conditionOf = (pod: KubeObject, type: string): Plain<V1PodCondition> | und
 export const isReady = (pod: KubeObject): boolean =>
   pod.metadata.deletionTimestamp === undefined && conditionOf(pod, 'Ready')?.status === 'True';
 
+/** For how long a pod has not been ready, by the clock of its node; 0 if it is ready. */
+export function notReadyMs(pod: KubeObject, nowMs: number): number {
+  const ready = conditionOf(pod, 'Ready');
+  return ready?.status === 'True' ? 0 : nowMs - (Date.parse(ready?.lastTransitionTime ?? '') || 0);
+}
+
 /** Whether the replica's container runs. On an unreachable node, it seems to run for ever. */
 export const isRunning = (pod: KubeObject): boolean =>
   (pod as CachedPod).status.containerStatuses?.some(
@@ -99,8 +105,8 @@ const containersOf = ({ status }: CachedPod): readonly ContainerStatus[] => [
   ...(status.containerStatuses ?? []),
 ];
 
-const ageMs = (pod: KubeObject, nowMs: number): number =>
-  nowMs - (Date.parse(pod.metadata.creationTimestamp ?? '') || nowMs);
+export const ageMs = ({ metadata }: KubeObject, nowMs: number): number =>
+  nowMs - (Date.parse(metadata.creationTimestamp ?? '') || nowMs);
 
 /** Whether the Events of a pod may say more than its status: why it has no container, or no image. */
 export const hasTellingEvents = (pod: KubeObject, nowMs: number): boolean =>

@@ -9,6 +9,9 @@ import type { StatusInput } from './input.ts';
 /** Alarms about a peer port without TLS, which `tls.peer.source: None` accepts. */
 const PEER_PORT_ALARMS: ReadonlySet<string> = new Set(['insecurePeerPort', 'unprovenPeer']);
 
+/** Alarms with which a replica rejects requests. */
+const REJECTING_ALARMS: ReadonlySet<string> = new Set(['NOSPACE', 'CORRUPT']);
+
 function splitProblems(reports: readonly ReplicaReport[]): Problem[] {
   const parts = reports.flatMap(({ group }) =>
     group?.split === true
@@ -55,6 +58,7 @@ export function reportedProblems(
       ? [
           {
             reason: 'LostCompareAndSwap',
+            isAdvisory: true,
             message:
               'conditional writes to the same version of a key have succeeded at two replicas, and ' +
               'one is lost (`edgestore conflicts` lists it). ' +
@@ -69,10 +73,10 @@ export function reportedProblems(
 }
 
 function podProblems({ pods, drain }: StatusInput): Problem[] {
-  return pods.flatMap(({ name, ordinal, problem }) =>
+  return pods.flatMap(({ name, ordinal, ready, problem }) =>
     problem === null || ordinal === drain?.ordinal
       ? []
-      : [{ reason: problem.reason, message: `${name}: ${problem.message}` }],
+      : [{ reason: problem.reason, message: `${name}: ${problem.message}`, isAdvisory: ready }],
   );
 }
 
@@ -129,6 +133,9 @@ export function allProblems(
       .filter((alarm) => tls.peer.source !== 'None' || !PEER_PORT_ALARMS.has(alarm))
       .map((alarm) => `${alarm} on ${report.name}`),
   );
+  const isRejecting = [...reports.values()].some((report) =>
+    report.alarms.some((alarm) => REJECTING_ALARMS.has(alarm)),
+  );
   const tasks = [...reports.values()].flatMap((report) =>
     (report.problems ?? []).map((problem) => `${report.name}: ${problem}`),
   );
@@ -151,8 +158,14 @@ export function allProblems(
           },
         ]),
     ...(input.probe.result === 'failed' ? [{ reason: 'ProbeFailed', message: input.probe.message }] : []),
-    ...(alarms.length === 0 ? [] : [{ reason: 'AlarmRaised', message: `alarm ${alarms.join(', ')}` }]),
-    ...(tasks.length === 0 ? [] : [{ reason: 'ActionRequired', message: tasks.join('; ') }]),
-    ...(backup?.problem === undefined ? [] : [{ reason: 'BackupFailed', message: backup.problem }]),
+    ...(alarms.length === 0
+      ? []
+      : [{ reason: 'AlarmRaised', message: `alarm ${alarms.join(', ')}`, isAdvisory: !isRejecting }]),
+    ...(tasks.length === 0
+      ? []
+      : [{ reason: 'ActionRequired', message: tasks.join('; '), isAdvisory: true }]),
+    ...(backup?.problem === undefined
+      ? []
+      : [{ reason: 'BackupFailed', message: backup.problem, isAdvisory: true }]),
   ];
 }

@@ -51,6 +51,9 @@ describe('conditions', () => {
       'ScaleInBlocked=False',
       'WriteBound=False',
       'OpenToAll=True',
+      'Ready=True',
+      'Reconciling=False',
+      'Stalled=False',
     ]);
   });
   test('scaling out never shows Degraded, even when a replica is a member before it is ready', () => {
@@ -276,6 +279,9 @@ describe('conditions', () => {
       '00',
       '00',
       '00',
+      '01',
+      '01',
+      '00',
     ]);
   });
   test('a drain is part of the status', () =>
@@ -399,5 +405,56 @@ describe('WriteBound', () => {
       'True',
       'False',
     ]);
+  });
+});
+
+describe('readiness', () => {
+  /** The conditions of kstatus that are True. */
+  const verdict = (more: Partial<StatusInput>): string =>
+    computeStatus(input(more))
+      .conditions!.filter(
+        ({ type, status }) => /^(Ready|Reconciling|Stalled)$/.test(type) && status === 'True',
+      )
+      .map(({ type, reason }) => `${type}: ${reason}`)
+      .join();
+  const problem = (reason: string, message = 'm') => ({ problems: [{ reason, message }] });
+  const starting = { clusterId: null, current: 1, pods: pods(false), reports: new Map() };
+
+  test.each<[Partial<StatusInput>, string]>([
+    [starting, 'Reconciling: Starting'],
+    [{ updating: true }, 'Reconciling: RollingUpdate'],
+    [{ desired: 2 }, 'Reconciling: ScalingIn'],
+    [{ hasFailed: true }, 'Reconciling: Applying'],
+    [{ primary: undefined }, 'Reconciling: NoPrimary'],
+    [{ probe: { result: 'unknown', message: '' } }, 'Reconciling: NotProbed'],
+    [{ reports: reports([0, 1, 2], { 1: { alarms: ['NOSPACE'] } }) }, 'Reconciling: AlarmRaised'],
+    [problem('ApplyFailed', 'failed calling webhook'), 'Reconciling: ApplyFailed'],
+    [problem('ApplyFailed', 'Service "shop" is invalid'), 'Stalled: ApplyFailed'],
+    [{ refused: { reason: 'VolumesNotAdopted', message: 'm' } }, 'Stalled: VolumesNotAdopted'],
+    [{ scaleInBlocked: { reason: 'PeersBehind', message: 'm' } }, 'Stalled: PeersBehind'],
+    [{ store: edgestore({ paused: true }), pods: pods(false) }, 'Stalled: NoReplicaReady'],
+    [{ store: edgestore({ paused: true }) }, 'Ready: Paused'],
+    [{ hibernated: true, current: 0, pods: [], reports: new Map() }, 'Ready: Hibernated'],
+    [{ reports: reports([0, 1, 2], { 1: { alarms: ['lostCompareAndSwap'] } }) }, 'Ready: UpToDate'],
+  ])('case %#', (more, expected) => expect(verdict(more)).toBe(expected));
+
+  test('a failed backup is shown, but does not fail the upgrade that corrects it', () => {
+    const store = edgestore({}, { backup: { problem: 'access denied' } });
+    expect(computeStatus(input({ store }))).toMatchObject({ phase: 'Degraded', reason: 'BackupFailed' });
+    expect(verdict({ store })).toBe('Ready: UpToDate');
+  });
+
+  test('a failed write leaves a store ready whose spec has not changed', () =>
+    expect(verdict({ store: edgestore({}, computeStatus(input())), hasFailed: true })).toBe(
+      'Ready: UpToDate',
+    ));
+
+  test('a store is Stalled after its deadline, and a new spec gets a new deadline', () => {
+    const status = computeStatus(input(starting));
+    const later = { ...starting, nowMs: input().nowMs + 3_600_000 };
+    expect(verdict({ ...later, store: edgestore({}, status) })).toBe('Stalled: ProgressDeadlineExceeded');
+    expect(verdict({ ...later, store: edgestore({}, status, { generation: 2 }) })).toBe(
+      'Reconciling: Starting',
+    );
   });
 });

@@ -16,9 +16,10 @@ import { selectorText } from '../desired/names.ts';
 import type { Problem } from '../scale/plan.ts';
 import { openToAllCondition } from './access.ts';
 import { availableCondition, primaryOf } from './availability.ts';
-import { condition, previousCondition, type BareCondition } from './condition.ts';
+import { condition, previousCondition, stamped, type BareCondition } from './condition.ts';
 import { writeBoundCondition } from './load.ts';
 import { allProblems } from './problems.ts';
+import { isTested, readinessConditions, storeReadiness } from './readiness.ts';
 import { replicaStatus } from './replicas.ts';
 import { fleetStatus } from './fleet.ts';
 import type { StatusInput } from './input.ts';
@@ -36,7 +37,10 @@ function activity(input: StatusInput, replicas: readonly EdgeStoreReplicaStatus[
     };
   }
   if (clusterId === null)
-    return { reason: 'Starting', message: 'waiting for the first replica to create the cluster' };
+    return {
+      reason: 'Starting',
+      message: waitingFor ?? 'waiting for the first replica to create the cluster',
+    };
   if (drain !== null) return { reason: 'ScalingIn', message: `removing ${drain.pod}` };
   if (hibernated)
     return pods.length === 0
@@ -52,6 +56,9 @@ function activity(input: StatusInput, replicas: readonly EdgeStoreReplicaStatus[
           : 'Recovering',
       message: `${ready} of ${desired} replicas are ready`,
     };
+  // Between two drains.
+  if ((current ?? 0) > desired)
+    return { reason: 'ScalingIn', message: `${current} replicas remain, of which ${desired} are desired` };
   const { group } = input.store.spec;
   if (group !== undefined && input.group === undefined)
     return {
@@ -140,8 +147,9 @@ function phaseOf(
   if (ready === 0) return 'Starting';
   if (updating) return 'Updating';
   if (current < desired || ready < current) return 'ScalingOut';
-  const isTested = is('Replicating', 'True') || all.some(({ reason }) => reason === 'ProbeDisabled');
-  return isTested && is('Available', 'True') && group === store.spec.group ? 'Ready' : 'Starting';
+  if (current > desired) return 'ScalingIn';
+  const hasPassed = all.some((one) => one.type === 'Replicating' && isTested(one));
+  return hasPassed && is('Available', 'True') && group === store.spec.group ? 'Ready' : 'Starting';
 }
 
 /**
@@ -154,14 +162,19 @@ function steady(message: string, before: string | undefined): string {
   return before !== undefined && withoutFigures(message) === withoutFigures(before) ? before : message;
 }
 
-/** Conditions whose status has not changed keep their lastTransitionTime. */
 export function computeStatus(input: StatusInput): EdgeStoreStatus {
   const { store, nowMs, pods, clusterId, drain, desired, lastScaleTime } = input;
   const before = store.status?.conditions ?? [];
   const replicas = replicaStatus(input);
   const doing = activity(input, replicas);
-  // The message changes with every step forward, and then the deadline starts again.
-  const isSameStep = before.some(({ type, message }) => type === 'Progressing' && message === doing?.message);
+  // The message changes with every step forward, and then the deadline starts again. So it does with a new
+  // spec, which may be the correction.
+  const isSameStep = before.some(
+    ({ type, message, observedGeneration }) =>
+      type === 'Progressing' &&
+      message === doing?.message &&
+      observedGeneration === store.metadata.generation,
+  );
   const progressTime = (isSameStep ? store.status?.lastProgressTime : undefined) ?? formatTime(nowMs);
   const isOverdue =
     doing !== null &&
@@ -179,8 +192,11 @@ export function computeStatus(input: StatusInput): EdgeStoreStatus {
       : []),
   ];
   const { scaleInBlocked } = input;
+  const [available, replicating] = [availableCondition(input), replicatingCondition(input)];
+  const readiness = storeReadiness(input, { problems, doing, available, replicating });
+  const reason = problems[0]?.reason ?? (readiness.type === 'Ready' ? undefined : readiness.reason);
   const all = [
-    availableCondition(input),
+    available,
     progressingCondition(input, doing, isOverdue),
     problems[0] === undefined
       ? condition('Degraded', false, 'Healthy', '')
@@ -197,12 +213,16 @@ export function computeStatus(input: StatusInput): EdgeStoreStatus {
           ),
         ),
     syncedCondition(replicas),
-    replicatingCondition(input),
+    replicating,
     scaleInBlocked === null
       ? condition('ScaleInBlocked', false, 'NotBlocked', '')
       : condition('ScaleInBlocked', true, scaleInBlocked.reason, scaleInBlocked.message),
     writeBoundCondition(input),
     openToAllCondition(input),
+    ...readinessConditions({
+      ...readiness,
+      message: steady(readiness.message, previousCondition(store, 'Ready')?.message),
+    }),
   ];
   const primary = primaryOf(input);
   // These are determined in backup/.
@@ -218,6 +238,7 @@ export function computeStatus(input: StatusInput): EdgeStoreStatus {
     ...(doing === null ? {} : { lastProgressTime: progressTime }),
     selector: selectorText(store.metadata.name),
     phase: phaseOf(input, all),
+    ...(reason === undefined ? {} : { reason }),
     ...(clusterId === null ? {} : { clusterId }),
     ...(image === undefined ? {} : { image }),
     ...(primary === undefined ? {} : { primary }),
@@ -226,14 +247,7 @@ export function computeStatus(input: StatusInput): EdgeStoreStatus {
     ...(backup === undefined ? {} : { backup }),
     ...(bootstrap === undefined ? {} : { bootstrap }),
     ...fleetStatus(input),
-    conditions: all.map((one) => {
-      const old = before.find((candidate) => candidate.type === one.type);
-      return {
-        ...one,
-        lastTransitionTime: old?.status === one.status ? old.lastTransitionTime : formatTime(nowMs),
-        observedGeneration: store.metadata.generation,
-      };
-    }),
+    conditions: stamped(all, before, store.metadata.generation, nowMs),
     replicaStatus: replicas,
   };
 }

@@ -80,6 +80,13 @@ affinity:
               {{- include "hub.selectorLabels" . | nindent 14 }}
 {{- end }}
 
+{{- /* A deleted pod gets new connections until all nodes know that it has left its Service. */ -}}
+{{- define "hub.lifecycle" -}}
+lifecycle:
+  preStop:
+    sleep: {seconds: 3}
+{{- end }}
+
 {{- define "hub.securityContext" -}}
 allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true

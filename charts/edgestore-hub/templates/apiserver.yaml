@@ -138,6 +138,7 @@ spec:
             httpGet: {path: /readyz, port: tls, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 15
+          {{- include "hub.lifecycle" . | nindent 10 }}
           securityContext:
             {{- include "hub.securityContext" . | nindent 12 }}
               # The binary of the official image has this file capability, and cannot be executed without it.

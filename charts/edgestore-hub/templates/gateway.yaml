@@ -32,6 +32,7 @@ spec:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 5
             timeoutSeconds: 5
+          {{- include "hub.lifecycle" . | nindent 10 }}
           securityContext:
             {{- include "hub.securityContext" . | nindent 12 }}
           resources:

@@ -53,6 +53,10 @@ spec:
           type: date
           jsonPath: .metadata.creationTimestamp
           description: Time since the EdgeStore was created
+        - name: Reason
+          type: string
+          jsonPath: .status.reason
+          description: Why the EdgeStore is degraded or not ready
         - name: Primary
           type: string
           jsonPath: .status.primary
@@ -859,7 +863,7 @@ spec:
                   type: integer
                   description: >-
                     Seconds that a replica has to shut down before it is killed. It spends up to two thirds of them on sending its last writes to the other
-                    replicas. Defaults to 60.
+                    replicas. Its pod gets 3 s more, in which it leaves the Services. Defaults to 60.
                   default: 60
                   format: int32
                   minimum: 10
@@ -1338,9 +1342,9 @@ spec:
               properties:
                 observedGeneration:
                   type: integer
-                  description: The metadata.generation that the operator last acted on.
+                  description: The metadata.generation that the operator last acted on; -1 until it has seen the resource.
                   format: int32
-                  minimum: 0
+                  minimum: -1
                   maximum: 2147483647
                 replicas:
                   type: integer
@@ -1390,6 +1394,10 @@ spec:
                     - Hibernated
                     - Refused
                     - Deleting
+                reason:
+                  type: string
+                  description: The reason of Degraded or, without that, why the EdgeStore is not ready. For `kubectl get`.
+                  maxLength: 1024
                 clusterId:
                   type: string
                   description: Cluster ID, in hexadecimal. Set once the first replica has created the cluster.
@@ -1553,10 +1561,12 @@ spec:
                       type:
                         type: string
                         description: >-
-                          Type of the condition. Available: clients can read and write. Progressing: the operator is creating, scaling or updating replicas.
-                          Degraded: something needs attention; message says what. Synced: every replica has caught up with the others. Replicating: a test write
-                          at each replica was read at all others. ScaleInBlocked: a replica cannot be drained within spec.drainTimeout. WriteBound: most of the
-                          load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all data.
+                          Type of the condition. Ready: the EdgeStore matches its spec and, unless it is hibernated, serves clients. Reconciling: it is not
+                          ready yet. Stalled: it will not become ready without a person. Available: clients can read and write. Progressing: the operator is
+                          creating, scaling or updating replicas. Degraded: something needs attention; message says what. Synced: every replica has caught up
+                          with the others. Replicating: a test write at each replica was read at all others. ScaleInBlocked: a replica cannot be drained within
+                          spec.drainTimeout. WriteBound: most of the load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all
+                          data.
                         maxLength: 316
                       status:
                         type: string
@@ -1663,6 +1673,8 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name
+              default:
+                observedGeneration: -1
           x-kubernetes-validations:
             - rule: size(self.metadata.name) <= 44
               message: the name must have at most 44 characters
@@ -1827,6 +1839,12 @@ spec:
               required:
                 - phase
               properties:
+                observedGeneration:
+                  type: integer
+                  description: The metadata.generation that the operator last acted on; -1 until it has seen the resource.
+                  format: int32
+                  minimum: -1
+                  maximum: 2147483647
                 phase:
                   type: string
                   description: State of the backup. Completed and Failed are final.
@@ -1942,6 +1960,56 @@ spec:
                   type: object
                   description: The spec of the EdgeStore, for `kubectl edgestore restore`.
                   x-kubernetes-preserve-unknown-fields: true
+                conditions:
+                  type: array
+                  description: Conditions of the backup.
+                  items:
+                    type: object
+                    description: A condition, as metav1.Condition.
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
+                      - observedGeneration
+                    properties:
+                      type:
+                        type: string
+                        description: 'Type of the condition. Ready: the backup is complete. Reconciling: it is pending or running. Stalled: it has failed.'
+                        maxLength: 316
+                      status:
+                        type: string
+                        description: Whether the condition applies.
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
+                      reason:
+                        type: string
+                        description: Machine-readable reason for the status, in CamelCase.
+                        maxLength: 1024
+                      message:
+                        type: string
+                        description: Human-readable details.
+                        maxLength: 32768
+                      lastTransitionTime:
+                        type: string
+                        description: When the status of the condition last changed.
+                        maxLength: 64
+                      observedGeneration:
+                        type: integer
+                        description: The metadata.generation that the condition was determined from.
+                        format: int32
+                        minimum: 0
+                        maximum: 2147483647
+                  maxItems: 16
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - type
+              default:
+                phase: Pending
+                observedGeneration: -1
           x-kubernetes-validations:
             - rule: size(self.metadata.name) <= 200
               message: the name must have at most 200 characters

@@ -234,7 +234,7 @@ describe('probes', () => {
     expect(await text('/readyz?verbose')).toEqual([
       200,
       '[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n' +
-        '[+]non_learner ok\n[+]disk_space ok\n[+]certificates ok\nok\n',
+        '[+]non_learner ok\n[+]disk_space ok\n[+]certificates ok\n[+]withdrawal ok\nok\n',
     ]);
     expect(await text('/livez')).toEqual([200, 'ok\n']);
     expect(await text('/readyz/data_corruption')).toEqual([200, 'ok\n']);

@@ -68,6 +68,10 @@ export function probeHandlers(backend: Backend, tlsProblem: () => string | null)
     ['non_learner', () => {}],
     ['disk_space', failsWith(() => backend.maintenance.diskProblem())],
     ['certificates', failsWith(tlsProblem)],
+    [
+      'withdrawal',
+      failsWith(() => (backend.isWithdrawn?.() === true ? 'the replica is about to be drained' : null)),
+    ],
   ]);
   const handlers = new Map<string, HttpHandler>();
   for (const [path, checks] of [

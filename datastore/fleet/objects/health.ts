@@ -122,7 +122,13 @@ function ofOtherKind(tree: TreeNode): Verdict {
   return open === undefined ? READY : progressing(wordsOf(open) || 'it is not ready');
 }
 
+/** The CRDs' default for the status is not stored, so a new object has none. */
+const ofOwnKind = (tree: TreeNode): Verdict =>
+  nodeAt(tree, 'status') === undefined ? UNSEEN : ofOtherKind(tree);
+
 const JUDGES = new Map([
+  ['edgestore.dev/EdgeStore', ofOwnKind],
+  ['edgestore.dev/EdgeStoreBackup', ofOwnKind],
   ['apps/Deployment', ofDeployment],
   ['apps/StatefulSet', ofStatefulSet],
   ['apps/DaemonSet', ofDaemonSet],

@@ -138,3 +138,13 @@ test('a pod whose node cannot resize it has failed', () => {
     message: 'its resize is Infeasible: not enough cpu',
   });
 });
+
+test('an EdgeStore that the operator has not seen does not let a wave pass', () => {
+  const healthOf = (body) =>
+    verdictOf(object('edgestore.dev/v1alpha1 EdgeStore', body, { generation: 1 })).health;
+  expect(healthOf({})).toBe('progressing');
+  expect(healthOf({ status: { observedGeneration: -1 } })).toBe('progressing');
+  expect(
+    healthOf({ status: { observedGeneration: 1, conditions: [{ type: 'Ready', status: 'True' }] } }),
+  ).toBe('ready');
+});

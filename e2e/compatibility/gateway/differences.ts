@@ -32,7 +32,7 @@ export const differences: readonly Difference[] = [
     ],
     change: (answer) => ({
       ...answer,
-      lines: [answer.lines[0], '[+]disk_space ok', '[+]certificates ok', 'ok'],
+      lines: [answer.lines[0], '[+]disk_space ok', '[+]certificates ok', '[+]withdrawal ok', 'ok'],
     }),
   },
   {

@@ -50,13 +50,22 @@ await step(
     const installed = Date.now();
     await restrictedNamespace(cluster, namespace);
     await cluster.kubectl(['apply', '-n', namespace, '-f', 'crds/samples/minimal.yaml']);
-    await store.ready(3, 180);
+    await cluster.kubectl([
+      'wait',
+      'est',
+      'minimal',
+      '-n',
+      namespace,
+      '--for=condition=Ready',
+      '--timeout=4m',
+    ]);
+    assert.equal((await store.endpoints()).length, 3);
     const took = (Date.now() - installed) / 1000;
     const table = await until('kubectl get shows that the EdgeStore is synced', 60, async () => {
       const text = await cluster.kubectl(['get', 'est', '-n', namespace]);
       return /minimal +3 +3 +True +Ready/.test(text) ? text : undefined;
     });
-    assert.match(table, /^NAME +DESIRED +READY +SYNCED +STATUS +AGE/);
+    assert.match(table, /^NAME +DESIRED +READY +SYNCED +STATUS +AGE +REASON/);
     const pods = await store.pods();
     assert.ok(
       pods.every((pod) => pod.spec.containers[0]?.image === image.name),

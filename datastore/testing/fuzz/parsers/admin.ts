@@ -6,6 +6,7 @@ import { nodeClock } from '../../../host/node-clock.ts';
 import { AdminAccess } from '../../../server/admin-access.ts';
 import { adminRoutes } from '../../../server/admin-routes.ts';
 import type { ReplicaParts } from '../../../server/replica-parts.ts';
+import { Withdrawal } from '../../../server/withdrawal.ts';
 import type { SimRandom } from '../../sim-random.ts';
 import { ErrorLog } from '../error-log.ts';
 import { mutate } from '../mutate.ts';
@@ -73,6 +74,7 @@ export const admin: Parser = {
     const access = new AdminAccess({ readToken: async () => TOKEN, clock: nodeClock, log });
     const connections = {
       shedder: new ConnectionShedder(nodeClock, () => 0),
+      withdrawal: new Withdrawal(nodeClock),
       closeAll: () => Promise.resolve(),
     };
     const routers = (['client', 'admin', 'client-local'] as const).map((listener) =>
