@@ -205,4 +205,6 @@ export function startAtZero(metrics: OperatorMetrics, controller: string, host: 
   }
   for (const outcome of ['ok', 'refused', 'unreachable']) metrics.replicaRequests.inc({ outcome }, 0);
   for (const result of ['done', 'cancelled']) metrics.drains.inc({ result }, 0);
+  const collections = metrics.registry.getSingleMetric('nodejs_gc_duration_seconds') as Histogram | undefined;
+  for (const kind of ['major', 'minor', 'incremental', 'weakcb']) collections?.zero({ kind });
 }
