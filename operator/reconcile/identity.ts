@@ -132,8 +132,8 @@ export function resolveIdentity({
 }
 
 /**
- * Whether the claims of an earlier EdgeStore need no decision of a user: each has never had a volume, or is being
- * deleted. They must still go before the new EdgeStore starts, because they may have another storage class.
+ * Whether the claims of an earlier EdgeStore need no decision of a user: each has never had a volume, or is
+ * being deleted. They must still go before the new EdgeStore starts, because they may have another class.
  */
 export const areDisposable = (claims: readonly KubeObject[]): boolean =>
   claims.length > 0 &&

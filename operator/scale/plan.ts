@@ -4,8 +4,8 @@
  *
  * Scaling out adds all replicas at once. Scaling in removes one replica at a time, the highest ordinal first:
  *
- *     drain recorded in status ─► out of the Services ─► draining ─► drained ─► left the cluster
- *                                    │          ─► StatefulSet − 1 ─► pod, claim and record deleted
+ *     drain recorded in status ─► withdrawn from the Services ─► draining ─► drained ─► left the cluster
+ *                                    │    ─► StatefulSet − 1 ─► pod, claim and record deleted
  *                                    └─ cancelled if the replica is desired again
  *
  * A replica that has asked to leave the cluster cannot serve again, so from then on scaling in is always

@@ -1,6 +1,6 @@
 /**
- * Whoever gets an alert opens a dashboard. This takes the scenarios in which promtool makes each alert fire, and
- * evaluates the query of the alert's panel at the same moment.
+ * Whoever gets an alert opens a dashboard. This takes the scenarios in which promtool makes each alert fire,
+ * and evaluates the query of the alert's panel at the same moment.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { run } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
 
-/** By name, or name and severity: the title of the panel, and what it shows unless that is the alert's condition. */
+/** By name, or name and severity: the panel's title, and what it shows if not the alert's condition. */
 const PANELS: Readonly<Record<string, readonly [title: string, shows?: string]>> = {
   ReplicaNotServing: ['Replicas not serving', '> 0'],
   PeerDisconnected: ['Peer connections'],
@@ -86,7 +86,7 @@ const panels = monitoredCharts
     (each) => (dashboardJson(each) as { panels: { title: string; targets?: { expr: string }[] }[] }).panels,
   );
 
-/** A test for promtool: the panel has a value that shows the fault, with the alert's store and replica selected. */
+/** A test for promtool: with the alert's store and replica selected, the panel shows the fault. */
 function panelTest({ name, severity, condition }: Alert, scenarios: readonly Scenario[]): object {
   const [title, shows = condition] =
     PANELS[`${name} ${severity}`] ?? PANELS[name] ?? assert.fail(`${name} has no panel`);
