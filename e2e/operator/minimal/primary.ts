@@ -75,6 +75,8 @@ export async function plannedMoves(store: DeployedStore, image: string, director
     await store.scale(1);
     await moved();
     await store.ready(1, 180);
+    // The primary may first have moved to the replica that was removed next.
+    if (ordinal(primaries.at(-1)!) !== 0) await moved();
     await store.scale(3);
     await store.ready(3, 180);
     await progress();
