@@ -112,7 +112,7 @@ export const longSuites: readonly Suite[] = [
   ),
   suite(
     'operator/scaling-group',
-    'The autoscaled sample goes from 2 replicas to 5 and back under a kube-apiserver, readers and a counter',
+    'The autoscaled sample goes from 3 replicas to 5 and back, and through outages, under a kube-apiserver and a counter',
     ['e2e/operator/scaling/group.ts'],
     25,
     {

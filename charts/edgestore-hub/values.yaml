@@ -71,8 +71,11 @@ apiserver:
   # Additional flags.
   extraArgs: []
 
-# The default store: an EdgeStore of one replica, which needs the operator.
+# The default store: an EdgeStore, which needs the operator.
 store:
+  # Run three replicas as a quorum group, in place of one replica. Recommended; it is off only so
+  # that an upgrade adds no pods and volumes to an existing hub.
+  quorum: false
   # Go on with the volume that an uninstalled hub of the same name has left.
   adoptVolumes: false
   # Further fields of its spec, such as backup and resources.

@@ -78,7 +78,12 @@ export const hubValues = group('', {
     extraArgs,
   }),
 
-  store: group('The default store: an EdgeStore of one replica, which needs the operator.', {
+  store: group('The default store: an EdgeStore, which needs the operator.', {
+    quorum: flag(
+      'Run three replicas as a quorum group, in place of one replica. Recommended; it is off only so that ' +
+        'an upgrade adds no pods and volumes to an existing hub.',
+      false,
+    ),
     adoptVolumes: flag('Go on with the volume that an uninstalled hub of the same name has left.', false),
     spec: kubernetes('Further fields of its spec, such as backup and resources.', {
       storage: { size: '8Gi' },

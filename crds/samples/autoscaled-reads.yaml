@@ -7,6 +7,7 @@ metadata:
   name: autoscaled-reads
 spec:
   group: main
+  withoutQuorum: stop
   tls:
     client: { clientCertAuth: true }
   autoscaling:

@@ -7,6 +7,7 @@ metadata:
   name: backed-up
 spec:
   group: main
+  withoutQuorum: stop
   tls:
     client: { clientCertAuth: true }
   backup:

@@ -6,6 +6,7 @@ metadata:
   name: customized
 spec:
   group: main
+  withoutQuorum: stop
   commonLabels: { team: storage }
   storage:
     replaceAfter: 1h

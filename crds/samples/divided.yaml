@@ -15,6 +15,7 @@ metadata:
   name: objects
 spec:
   group: main
+  withoutQuorum: stop
   networkPolicy:
     clientFrom:
       - podSelector: { matchLabels: { component: kube-apiserver } }
@@ -27,6 +28,7 @@ metadata:
   name: events
 spec:
   group: main
+  withoutQuorum: stop
   networkPolicy:
     clientFrom:
       - podSelector: { matchLabels: { component: kube-apiserver } }
@@ -39,6 +41,7 @@ metadata:
   name: leases
 spec:
   group: main
+  withoutQuorum: stop
   networkPolicy:
     clientFrom:
       - podSelector: { matchLabels: { component: kube-apiserver } }

@@ -5,6 +5,7 @@ metadata:
   name: north
 spec:
   group: north
+  withoutQuorum: stop
   replicas: 3
   slotBase: 0
   tls:

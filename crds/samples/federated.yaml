@@ -6,6 +6,7 @@ metadata:
   name: south
 spec:
   group: south
+  withoutQuorum: stop
   replicas: 3
   slotBase: 64
   tls:

@@ -7,6 +7,7 @@ metadata:
   name: fleet-site
 spec:
   group: main
+  withoutQuorum: stop
   tls:
     client: { clientCertAuth: true }
   replicas: 3

@@ -5,6 +5,7 @@ metadata:
   name: imported
 spec:
   group: main
+  withoutQuorum: stop
   tls:
     client: { clientCertAuth: true }
   bootstrap:

@@ -6,5 +6,6 @@ metadata:
   name: minimal
 spec:
   group: main
+  withoutQuorum: stop
   tls:
     client: { clientCertAuth: true }

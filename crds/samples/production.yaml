@@ -1,13 +1,13 @@
-# Three replicas on different nodes, TLS with client certificates, and writes that are acknowledged once two
-# replicas hold them on disk. So a replica that is cut off from the other two grants no lock.
+# Three replicas on different nodes, with client certificates, a NetworkPolicy and monitoring. A write is
+# acknowledged once two replicas hold it on disk, and a replica that is cut off from the others stops.
 apiVersion: edgestore.dev/v1alpha1
 kind: EdgeStore
 metadata:
   name: production
 spec:
   group: main
+  withoutQuorum: stop
   replicas: 3
-  writeAcks: 2
   quota: 1Gi
   storage:
     size: 20Gi

@@ -6,6 +6,7 @@ metadata:
   name: restored
 spec:
   group: main
+  withoutQuorum: stop
   tls:
     client: { clientCertAuth: true }
   bootstrap:

@@ -23,6 +23,8 @@ export interface StoreObject extends KubeObject {
     readonly image?: string;
     readonly primary?: string;
     readonly group?: string;
+    readonly groupKind?: string;
+    readonly voters?: readonly string[];
     readonly drain?: { readonly ordinal: number; readonly pod: string; readonly phase: string };
     readonly conditions?: readonly Condition[];
     readonly replicaStatus?: readonly {

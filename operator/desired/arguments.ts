@@ -16,6 +16,7 @@ import {
   podHost,
   podName,
 } from './names.ts';
+import { withoutQuorumOf, type LiveGroup } from './quorum.ts';
 
 const POD = '$(POD_NAME)';
 
@@ -55,6 +56,7 @@ export const quotaBytes = ({ spec: { quota, storage } }: EdgeStore): number =>
 /**
  * @param keepsQuota whether replicas without `spec.quota` keep the default of `edgestore serve`
  * @param host the address to listen on
+ * @param liveGroup see `withoutQuorumOf`
  */
 export function replicaArguments(
   store: EdgeStore,
@@ -63,6 +65,7 @@ export function replicaArguments(
   token: string,
   keepsQuota = false,
   host = '0.0.0.0',
+  liveGroup?: LiveGroup,
 ): string[] {
   const {
     spec,
@@ -71,6 +74,7 @@ export function replicaArguments(
   const client = clientScheme(store);
   const url = peerUrl(store, POD, domain);
   const createsCluster = spec.federation === undefined || spec.federation.founder;
+  const countsByOne = withoutQuorumOf(store, liveGroup) === 'stop' && spec.federation === undefined;
   return [
     `--name=${POD}`,
     `--data-dir=${home}/data`,
@@ -87,7 +91,7 @@ export function replicaArguments(
     `--initial-cluster-token=${token}`,
     // Prevents the creation of a second cluster by a replica that started with an outdated CLUSTER_STATE.
     ...(createsCluster ? [`--founder=${podName(name, 0)}`] : []),
-    '--strided-revisions',
+    ...(countsByOne ? [] : ['--strided-revisions']),
     `--slot-base=${spec.slotBase}`,
     `--flush-timeout=${Math.floor(spec.terminationGracePeriodSeconds * FLUSH_SHARE)}s`,
     // Not a variable: an image without groups must refuse to start, not serve alone behind the group's Service.

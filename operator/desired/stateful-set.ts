@@ -16,6 +16,7 @@ import type { Plain } from '../plain.ts';
 import { replicaArguments } from './arguments.ts';
 import { fleetParts } from './fleet.ts';
 import { mergeFields } from './pod-template.ts';
+import { quorumVariables, type LiveGroup } from './quorum.ts';
 import { kinds, owned, type DesiredObject } from './kinds.ts';
 import {
   ADMIN_PORT,
@@ -59,6 +60,8 @@ export interface StatefulSetInput {
   readonly keepsQuota: boolean;
   /** What the pods of the existing StatefulSet request, if there is one. */
   readonly liveMemoryRequest?: string | undefined;
+  /** Set if the replicas of the existing StatefulSet are a group. */
+  readonly liveGroup?: LiveGroup | undefined;
   /** Whether the platform chooses the user ID of each pod, as OpenShift does. */
   readonly arbitraryUserIds: boolean;
   /** Whether the addresses of the cluster are IPv6. */
@@ -197,12 +200,13 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
         name: CONTAINER,
         image,
         ...(imagePullPolicy === '' ? {} : { imagePullPolicy }),
-        args: ['serve', ...replicaArguments(store, clusterDomain, HOME, token, keepsQuota, host)],
+        args: ['serve', ...replicaArguments(store, clusterDomain, HOME, token, keepsQuota, host, input.liveGroup)],
         env: [
           { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
           { name: 'CLUSTER_STATE', ...fromConfigMap(peers, 'state') },
           { name: 'CLUSTER_PEERS', ...fromConfigMap(peers, 'peers') },
           ...environment(store, host),
+          ...quorumVariables(store, input.liveGroup),
         ],
         ports: [
           { name: 'client', containerPort: CLIENT_PORT, protocol: 'TCP' },
@@ -297,7 +301,7 @@ export function statefulSet(input: StatefulSetInput): DesiredObject {
       spec: {
         serviceName: headlessName(name),
         replicas,
-        // Replicas do not depend on each other: after a power failure, all of them start at once.
+        // All start at once, because a member of a quorum group is not ready before most voters run.
         podManagementPolicy: 'Parallel',
         revisionHistoryLimit: 5,
         selector: { matchLabels: selectorLabels(name) },

@@ -1,6 +1,8 @@
 /** The commands of `kubectl edgestore`: each checks its arguments, and has its own help. */
 import { spawnSync } from 'node:child_process';
 import { parsePort, serveUntilInterrupted } from '../../datastore/cli/ui/server.ts';
+import { OVERRIDE_RISKS } from '../../datastore/cli/group-text.ts';
+import { wrapText } from '../../datastore/base/text.ts';
 import { printable } from '../../datastore/base/printable.ts';
 import { createClient } from '../runtime/client.ts';
 import { requestBackup, requestRestore, type PluginContext } from './backup.ts';
@@ -104,6 +106,32 @@ to get edgestores, and to list and delete pods and persistentvolumeclaims.`,
   },
 };
 
+/** @returns its exit code */
+function kubectl(args: readonly string[]): number {
+  const result = spawnSync('kubectl', args, { stdio: 'inherit' });
+  if (result.error !== undefined) throw result.error;
+  return result.status ?? 1;
+}
+
+const GROUP_USAGE = 'kubectl edgestore group continue POD [--yes] [-n NAMESPACE]';
+
+const group: PluginCommand = {
+  usage: `${GROUP_USAGE}
+
+Lets POD, the survivor of a quorum group, go on as its only voter. Use this only if most voters are
+lost, or you cannot wait for them. It asks first, unless you add --yes, and refuses if POD reaches a
+quorum, or a replica with newer writes. Requires permission to create pods/exec.
+
+${OVERRIDE_RISKS.map((risk) => `- ${wrapText(risk, 98, '  ').trimStart()}`).join('\n')}`,
+  run({ names: [action, pod, ...more], flags }) {
+    if (action !== 'continue' || pod === undefined || more.length > 0)
+      throw new UsageError(`usage: ${GROUP_USAGE}`);
+    // The command in the pod warns and asks, because only the replica knows whom it reaches.
+    const command = ['group', 'continue', ...(flags.yes ? ['--yes'] : [])];
+    return kubectl(execArguments(pod, command, flags, !flags.yes && process.stdin.isTTY));
+  },
+};
+
 const exec: PluginCommand = {
   usage: `kubectl edgestore exec POD [-n NAMESPACE] -- COMMAND...
 
@@ -112,9 +140,7 @@ Runs a command of edgestore in the pod of a replica, for example "member list", 
   run({ names: [pod, ...more], flags, passedOn }) {
     if (pod === undefined || more.length > 0 || passedOn.length === 0)
       throw new UsageError('usage: kubectl edgestore exec POD [-n NAMESPACE] -- COMMAND...');
-    const result = spawnSync('kubectl', execArguments(pod, passedOn, flags), { stdio: 'inherit' });
-    if (result.error !== undefined) throw result.error;
-    return result.status ?? 1;
+    return kubectl(execArguments(pod, passedOn, flags));
   },
 };
 
@@ -139,5 +165,5 @@ of "status" and, to show conflicts, that of "exec".`,
 
 /** By name, in the order of the help. */
 export const commands: ReadonlyMap<string, PluginCommand> = new Map(
-  Object.entries({ status, backup, restore, repair, exec, ui }),
+  Object.entries({ status, backup, restore, repair, group, exec, ui }),
 );

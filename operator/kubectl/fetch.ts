@@ -43,6 +43,8 @@ export interface StoreSummary {
   readonly primaryNote?: string;
   /** The group that the replicas have formed. */
   readonly group?: string;
+  readonly groupKind?: string;
+  readonly voters?: readonly string[];
   readonly clusterId?: string;
   /** The pod that is being removed. */
   readonly draining?: string;
@@ -180,6 +182,8 @@ export async function fetchStores(
         ...(isOutdated ? { outdated: true } : {}),
         ...(status?.primary === undefined ? {} : { primary: status.primary }),
         ...(status?.group === undefined ? {} : { group: status.group }),
+        ...(status?.groupKind === undefined ? {} : { groupKind: status.groupKind }),
+        ...(status?.voters === undefined ? {} : { voters: status.voters }),
         ...(status?.phase === undefined ? {} : { phase: status.phase }),
         ...(status?.clusterId === undefined ? {} : { clusterId: status.clusterId }),
         ...(status?.drain === undefined ? {} : { draining: status.drain.pod }),

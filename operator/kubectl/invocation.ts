@@ -13,6 +13,7 @@ const options = {
   cluster: { type: 'string', default: '' },
   user: { type: 'string', default: '' },
   force: { type: 'boolean', default: false },
+  yes: { type: 'boolean', short: 'y', default: false },
   name: { type: 'string' },
   from: { type: 'string' },
   port: { type: 'string', default: '0' },
@@ -52,12 +53,15 @@ export async function targetOf(flags: PluginFlags): Promise<KubectlTarget> {
   return { connection, namespace: flags.namespace || connection.namespace || 'default' };
 }
 
-/** The arguments with which kubectl runs a command of `edgestore` in the pod of a replica. */
-export function execArguments(pod: string, command: readonly string[], flags: PluginFlags): string[] {
+/**
+ * The arguments with which kubectl runs a command of `edgestore` in the pod of a replica.
+ * @param hasTerminal whether the command gets the user's terminal, so that it can ask
+ */
+export function execArguments(pod: string, command: readonly string[], flags: PluginFlags, hasTerminal = false): string[] {
   const given = (['namespace', 'kubeconfig', 'context', 'cluster', 'user'] as const).flatMap((name) =>
     flags[name] ? [`--${name}=${flags[name]}`] : [],
   );
-  return [...given, 'exec', pod, '-c', CONTAINER, '--', 'edgestore', ...command];
+  return [...given, 'exec', ...(hasTerminal ? ['-it'] : []), pod, '-c', CONTAINER, '--', 'edgestore', ...command];
 }
 
 export const print = (text: string): void => void process.stdout.write(`${printableLines(text)}\n`);

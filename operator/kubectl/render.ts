@@ -18,7 +18,8 @@ function replicaState(store: StoreSummary, replica: ReplicaSummary): string {
   if (error !== undefined)
     return `${lag === undefined ? '' : `${readiness}, ${lag}; `}metrics unavailable: ${error}`;
   const state = store.draining === pod ? 'draining' : serving === false ? 'not serving' : readiness;
-  return [state, ...alarms.map((alarm) => `alarm ${alarm}`)].join(', ');
+  const isLearner = store.voters?.includes(pod) === false;
+  return [state, ...(isLearner ? ['learner'] : []), ...alarms.map((alarm) => `alarm ${alarm}`)].join(', ');
 }
 
 function replicaRow(store: StoreSummary, replica: ReplicaSummary): string[] {
@@ -41,13 +42,14 @@ function replicaRow(store: StoreSummary, replica: ReplicaSummary): string[] {
 function storeText(store: StoreSummary): string {
   const { namespace, name, phase, ready, desired, clusterId, conditions, replicas } = store;
   const primary = store.primaryNote ?? (store.primary && `primary ${store.primary}`);
+  const kind = store.groupKind === undefined ? '' : `${store.groupKind.toLowerCase()} `;
   const summary = [
     store.outdated === true
       ? 'the status is outdated (is the operator running?)'
       : (phase ?? 'no status yet (is the operator running?)'),
     `${ready} of ${desired} replicas ready`,
     ...(clusterId === undefined ? [] : [`cluster ${clusterId}`]),
-    ...(store.group === undefined ? [] : [`group ${store.group}`]),
+    ...(store.group === undefined ? [] : [`${kind}group ${store.group}`]),
     ...(primary === undefined ? [] : [primary]),
     ...(store.backup === undefined ? [] : [`last backup: ${store.backup.lastSuccessTime ?? 'none'}`]),
   ];

@@ -56,7 +56,12 @@ export async function repairReplica(
     );
   });
   if (others.length === 0)
-    throw new RepairRefusal(`no other replica of ${name} is ready: the data of ${pod} would be lost`);
+    throw new RepairRefusal(
+      `no other replica of ${name} is ready: the data of ${pod} would be lost` +
+        (store.status?.groupKind === 'Quorum'
+          ? '. If another one only lacks a quorum, first run "kubectl edgestore group continue" for that'
+          : ''),
+    );
   const own = pods.get(pod);
   if (!force && own !== undefined && isReady(own))
     throw new RepairRefusal(

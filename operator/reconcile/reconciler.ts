@@ -381,6 +381,7 @@ export class Reconciler {
       pods,
       draining: store.status?.drain !== undefined,
       hasDeletedClaim: deletedClaims !== null,
+      nowMs: this.#options.clock.wallMs(),
     });
     if (problem !== null) findings.problems.push(problem);
     if (event !== null) findings.events.push(event);

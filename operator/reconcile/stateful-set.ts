@@ -1,7 +1,9 @@
 /** Writes the StatefulSet, including the progress of a rolling update. */
 import type { V1StatefulSetSpec, V1StatefulSetStatus } from '@kubernetes/client-node';
 import type { ObjectWriter } from '../apply/object-writer.ts';
-import { CONTAINER, podName } from '../desired/names.ts';
+import { kinds } from '../desired/kinds.ts';
+import { CONTAINER, ordinalOf, podName } from '../desired/names.ts';
+import { WITHOUT_QUORUM_VARIABLE, type LiveGroup } from '../desired/quorum.ts';
 import {
   TEMPLATE_ANNOTATION,
   statefulSet,
@@ -16,7 +18,8 @@ import type { KubeObject } from '../runtime/objects.ts';
 import type { PendingEvent, Problem } from '../scale/plan.ts';
 import { planRollout, type Rollout, type RolloutInput } from '../scale/rollout.ts';
 import { hasCaughtUp } from '../replica/lag.ts';
-import { isReady } from '../status/pod.ts';
+import { lacksQuorum } from '../replica/group.ts';
+import { isReady, podProblem } from '../status/pod.ts';
 
 /** Settings of the operator that end up in the pod template. */
 export interface StatefulSetDefaults {
@@ -34,6 +37,7 @@ export interface LiveStatefulSet {
   readonly claimSize: string | undefined;
   readonly hasQuota: boolean;
   readonly memoryRequest: string | undefined;
+  readonly group: LiveGroup | undefined;
   readonly rollout: NonNullable<RolloutInput['live']>;
 }
 
@@ -49,6 +53,9 @@ export function liveStatefulSet(object: KubeObject | undefined): LiveStatefulSet
     claimSize: spec.volumeClaimTemplates?.[0]?.spec?.resources?.requests?.['storage'],
     memoryRequest: container?.resources?.requests?.['memory'],
     hasQuota: container?.args?.some((arg) => arg.startsWith('--quota-backend-bytes')) === true,
+    group: container?.args?.some((arg) => arg.startsWith('--group='))
+      ? { withoutQuorum: container.env?.find(({ name }) => name === WITHOUT_QUORUM_VARIABLE)?.value }
+      : undefined,
     rollout: {
       partition: spec.updateStrategy?.rollingUpdate?.partition ?? 0,
       currentRevision: status.currentRevision ?? '',
@@ -67,6 +74,7 @@ export interface StatefulSetChange {
   readonly pods: ReadonlyMap<number, KubeObject>;
   readonly draining: boolean;
   readonly hasDeletedClaim: boolean;
+  readonly nowMs: number;
 }
 
 /** What all pods of an EdgeStore are made from. */
@@ -84,7 +92,7 @@ export const podSettings = (
 export async function writeStatefulSet(
   writer: ObjectWriter,
   defaults: StatefulSetDefaults,
-  { store, live, token, replicas, reports, pods, draining, hasDeletedClaim }: StatefulSetChange,
+  { store, live, token, replicas, reports, pods, draining, hasDeletedClaim, nowMs }: StatefulSetChange,
 ): Promise<{ rollout: Rollout; problem: Problem | null; event: PendingEvent | null }> {
   const { spec } = store;
   const input = (partition: number): StatefulSetInput => ({
@@ -96,6 +104,7 @@ export async function writeStatefulSet(
     claimSize: live?.claimSize ?? spec.storage.size,
     keepsQuota: live !== null && !live.hasQuota,
     liveMemoryRequest: live?.memoryRequest,
+    liveGroup: live?.group,
   });
   const allReports = [...reports.values()];
   const rollout = planRollout({
@@ -109,7 +118,10 @@ export async function writeStatefulSet(
         revision: pod.metadata.labels?.['controller-revision-hash'] ?? '',
         ready: isReady(pod),
         caughtUp: hasCaughtUp(pod.metadata.name, allReports),
+        lacksQuorum: lacksQuorum(reports.get(ordinal)),
+        isFailing: podProblem(pod, null, nowMs) !== null,
       })),
+    voters: (store.status?.voters ?? []).flatMap((name) => ordinalOf(name) ?? []),
     draining,
     hasDeletedClaim,
     wasUpdating: wasUpdating(store),
@@ -122,6 +134,10 @@ export async function writeStatefulSet(
   const problem = await writer.write(store, statefulSet(input(partition)), {
     resourceVersion: changes ? live.object.metadata.resourceVersion : undefined,
   });
+  // Not before the partition has been written: the pod would return with the old template.
+  const stuck = rollout.deletesNext && partition === live?.rollout.partition ? pods.get(partition) : undefined;
+  if (problem === null && stuck !== undefined && stuck.metadata.deletionTimestamp === undefined)
+    await writer.delete(kinds.pod, stuck);
   const updatesNext =
     problem === null &&
     live !== null &&

@@ -1,5 +1,5 @@
 /** The state of a group, according to the reports of its replicas. */
-import type { ReplicaReport } from './replica-api.ts';
+import type { GroupReport, ReplicaReport } from './replica-api.ts';
 
 /** The primary of the latest election; undefined if no replica has one. Reports differ in age. */
 export function electedPrimary(reports: readonly ReplicaReport[]): string | undefined {
@@ -23,3 +23,20 @@ export function hasFormed(name: string, reports: readonly (ReplicaReport | undef
     )
   );
 }
+
+/** undefined if no replica can tell: one with an empty disk says that it merges until it has a primary. */
+export function reportedKind(reports: readonly ReplicaReport[]): 'Quorum' | 'Merging' | undefined {
+  if (reports.some(({ group }) => group?.kind === 'quorum')) return 'Quorum';
+  return electedPrimary(reports) === undefined ? undefined : 'Merging';
+}
+
+/** The voters, as the primary of the latest term or else another member knows them; undefined if none does. */
+export function reportedVoters(reports: readonly ReplicaReport[]): readonly string[] | undefined {
+  const groups = reports.flatMap(({ group }) => (group?.voters?.length ? [group] : []));
+  const leads = ({ role }: GroupReport): number => Number(role === 'primary');
+  return groups.sort((a, b) => leads(b) - leads(a) || b.term - a.term)[0]?.voters;
+}
+
+/** Whether the replica runs, and is not ready only because it reaches too few voters. */
+export const lacksQuorum = (report: ReplicaReport | undefined): boolean =>
+  report?.group?.kind === 'quorum' && report.group.hasMajority === false;

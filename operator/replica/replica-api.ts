@@ -29,6 +29,11 @@ export interface GroupReport {
   readonly term: number;
   readonly members: readonly { readonly name: string; readonly inReach: boolean }[];
   readonly split: boolean;
+  /** Missing up to 0.7.0, where every group merges. */
+  readonly kind?: 'merging' | 'quorum';
+  /** Names. Only in a quorum group, where `hasMajority` counts these. */
+  readonly voters?: readonly string[];
+  readonly hasMajority?: boolean;
 }
 
 /** What the clients of a replica have asked of it since it started. */

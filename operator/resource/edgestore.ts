@@ -150,6 +150,7 @@ export function customResourceDefinition(): object {
               'Whether any pod can read and delete all data',
               1,
             ),
+            column('Group kind', 'string', '.status.groupKind', 'Whether the group needs a quorum', 1),
           ],
           schema: {
             openAPIV3Schema: {
@@ -166,6 +167,15 @@ export function customResourceDefinition(): object {
                 status: statusSchema.json,
               },
               'x-kubernetes-validations': [
+                {
+                  // Here, because only the status tells whether the group has finished changing its kind.
+                  rule:
+                    '!has(oldSelf.status) || !has(oldSelf.status.groupKind) || ' +
+                    "oldSelf.status.groupKind != 'Quorum' || !has(oldSelf.spec.group) || has(self.spec.group)",
+                  message:
+                    'the replicas of a quorum group do not start without spec.group: first set ' +
+                    'spec.withoutQuorum to continue, and wait until status.groupKind is Merging',
+                },
                 {
                   rule: `size(self.metadata.name) <= ${NAME_MAX}`,
                   message: `the name must have at most ${NAME_MAX} characters`,

@@ -1,5 +1,6 @@
 /** The spec of an EdgeStore: the single source of the CRD's schema and of the TypeScript type. */
 import type { V1Affinity, V1Toleration, V1TopologySpreadConstraint } from '@kubernetes/client-node';
+import { groupLimits } from '../../datastore/base/group-limits.ts';
 import {
   boolean,
   choice,
@@ -73,8 +74,8 @@ export const specSchema = object(
         `Makes the replicas a group with this name. A group behaves like one etcd: clients may use any replica
          through the Service NAME-client, and added replicas take over reads and watches. Set it if the
          replicas are at one site, because each write waits for a second replica. In a federation, each
-         EdgeStore needs another name. It can be added and removed, but not changed. If unset, each replica
-         has its own revisions, and compare-and-swap, locks and elections need the Service NAME-primary.`,
+         EdgeStore needs another name. It can be added, but not changed, and removed only from a merging group.
+         If unset, each replica has its own revisions, and compare-and-swap, locks and elections need the Service NAME-primary.`,
         {
           pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$',
           maxLength: 63,
@@ -85,6 +86,26 @@ export const specSchema = object(
             },
           ],
         },
+      ),
+    ),
+    withoutQuorum: optional(
+      choice(
+        `What the replicas of a group do when they reach no majority. stop makes a quorum group, which is as
+         safe as etcd, and needs three replicas to survive the loss of one. continue makes a merging group, in
+         which each part goes on alone, so that two clients can hold one lock. It can be changed while the
+         group serves. If unset, a group keeps its kind and a new one merges, except that writeAcks above 1
+         makes a quorum group of a new group, and of one in which it is a majority of the replicas, or of
+         autoscaling.maxReplicas.`,
+        ['stop', 'continue'],
+      ),
+    ),
+    voters: optional(
+      integer(
+        `How many replicas of a quorum group vote, at most. The others serve clients, but no write waits for
+         them. Defaults to 5, or to 3 if autoscaling.minReplicas is below 5, but to at least twice writeAcks
+         minus 1.`,
+        1,
+        groupLimits.voters_max,
       ),
     ),
     autoscaling: optional(autoscaling),
@@ -243,6 +264,20 @@ export const specSchema = object(
   {
     default: {},
     rules: [
+      ...['withoutQuorum', 'voters'].flatMap((name) => [
+        {
+          rule: `!has(self.${name}) || has(self.group)`,
+          message: `${name} needs group: without it, each replica writes alone`,
+          fieldPath: `.${name}`,
+        },
+        {
+          rule:
+            `!has(self.${name}) || !has(self.extraArgs) || ` +
+            "self.extraArgs.all(a, !a.startsWith('--without-quorum') && !a.startsWith('--group-voters'))",
+          message: `with ${name}, extraArgs must have neither --without-quorum nor --group-voters`,
+          fieldPath: '.extraArgs',
+        },
+      ]),
       {
         rule: '!has(self.bootstrap) || has(oldSelf.bootstrap)',
         message: 'bootstrap cannot be added after creation: data are only loaded into a new EdgeStore',

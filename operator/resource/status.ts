@@ -24,6 +24,7 @@ export const conditionTypes = [
   'ScaleInBlocked',
   'WriteBound',
   'OpenToAll',
+  'HasQuorum',
   'Ready',
   'Reconciling',
   'Stalled',
@@ -241,6 +242,15 @@ const statusFields = {
     text(
       'The name in spec.group, once the replicas have formed the group. From then on, clients may use any.',
     ),
+  ),
+  groupKind: optional(
+    choice('Whether the group stops without a quorum, or each part goes on and is merged later.', [
+      'Quorum',
+      'Merging',
+    ]),
+  ),
+  voters: optional(
+    list('The replicas that vote in a quorum group.', text('Name of a pod.'), { maxItems: 256 }),
   ),
   drain: optional(drain),
   bootstrap: optional(bootstrap),

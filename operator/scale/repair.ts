@@ -6,9 +6,10 @@
  *     no node can mount its volume (opt-in)   ─┘
  *     most members have new, empty disks       ──► remove them from the cluster, so that they can join again
  *
- * A replica is only replaced while another one serves, which has the data.
+ * A replica is only replaced while another one has the data, and serves or only lacks a quorum.
  */
 import { podName } from '../desired/names.ts';
+import { lacksQuorum } from '../replica/group.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
 import type { EdgeStoreStatus } from '../resource/status.ts';
 import { newestConfiguration, type ClaimState, type PendingEvent, type Problem } from './plan.ts';
@@ -63,13 +64,23 @@ const NOTHING: RepairPlan = { action: null, events: [], problem: null };
 export function planRepair(input: RepairInput): RepairPlan {
   const { clusterExists, replicas, reports, federated } = input;
   if (!clusterExists || replicas === 0) return NOTHING;
-  const serving = [...reports].filter(([, report]) => report.serving);
+  const survivors = [...reports].filter(
+    ([ordinal, report]) => lacksQuorum(report) && !hasNewVolume(input, ordinal),
+  );
+  const serving = [...new Map([...[...reports].filter(([, report]) => report.serving), ...survivors])];
   if (serving.length === 0) return federated ? NOTHING : withoutData(input);
   // A report may be some seconds old.
   const hasSource = serving.some(([ordinal]) => input.pods.get(ordinal)?.ready === true);
-  for (let ordinal = 0; hasSource && ordinal < replicas; ordinal++) {
-    const cause = causeToReplace(input, ordinal);
+  for (let ordinal = 0; ordinal < replicas; ordinal++) {
     const claim = input.claims.get(ordinal);
+    // Without a quorum, a volume that may return can have acknowledged writes that the survivors lack,
+    // unless one of them is one of two voters.
+    const isExpendable = survivors.some(
+      ([other, { name, group }]) =>
+        other !== ordinal &&
+        (claim?.lost === true || (group?.voters?.length === 2 && group.voters.includes(name))),
+    );
+    const cause = hasSource || isExpendable ? causeToReplace(input, ordinal) : null;
     if (cause === null || claim === undefined) continue;
     const pod = podName(input.name, ordinal);
     return {

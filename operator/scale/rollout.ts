@@ -12,6 +12,10 @@ export interface RolloutPod {
   readonly ready: boolean;
   /** The replica serves, and the others report that it holds their writes. */
   readonly caughtUp: boolean;
+  /** The replica runs, but cannot become ready before other voters of its quorum group do. */
+  readonly lacksQuorum?: boolean;
+  /** Kubernetes names a cause that another template may remove, such as too little memory. */
+  readonly isFailing?: boolean;
 }
 
 export interface RolloutInput {
@@ -29,6 +33,8 @@ export interface RolloutInput {
   readonly replicas: number;
   /** The existing pods. The one that is being replaced may be missing. */
   readonly pods: readonly RolloutPod[];
+  /** Ordinals of the voters of a quorum group. */
+  readonly voters?: readonly number[];
   /** Whether a replica is being drained: no second one should be unavailable at the same time. */
   readonly draining: boolean;
   /** Whether a pod would lose its volume if it were replaced. */
@@ -42,6 +48,20 @@ export interface Rollout {
   readonly updating: boolean;
   /** Why the next replica is not updated yet; null if nothing delays it. */
   readonly waitingFor: string | null;
+  /** The operator must delete the pod at the partition: Kubernetes would wait for the pods above it. */
+  readonly deletesNext?: true;
+}
+
+/**
+ * A voter that is down, and without which replacing `next` would end the quorum. One that is failing does not
+ * count, because the update may be what repairs it, and reaches it only after the pods above it.
+ */
+function neededVoter({ voters = [], pods }: RolloutInput, next: RolloutPod): number | undefined {
+  if (!next.ready || !voters.includes(next.ordinal)) return undefined;
+  const podOf = (voter: number): RolloutPod | undefined => pods.find(({ ordinal }) => ordinal === voter);
+  const down = voters.filter((voter) => podOf(voter)?.ready !== true);
+  if (2 * (voters.length - down.length - 1) > voters.length) return undefined;
+  return down.find((voter) => podOf(voter)?.isFailing !== true);
 }
 
 export function planRollout(input: RolloutInput): Rollout {
@@ -82,9 +102,11 @@ export function planRollout(input: RolloutInput): Rollout {
   // Once the next pod is being replaced, raising the partition only brings it back with the old template.
   // That is right if an updated replica has failed, but not if it lags, or has missed one request.
   const isReplacing = live.partition === next.ordinal;
-  const behind = pods.find(
-    (pod) => pod.revision === live.updateRevision && !(pod.ready && (pod.caughtUp || isReplacing)),
-  );
+  const updated = pods.filter((pod) => pod.revision === live.updateRevision);
+  // Without a quorum, the updated replicas may be waiting for those that the update has yet to repair.
+  if (!pods.some((pod) => pod.ready) && updated.length > 0 && updated.every((pod) => pod.lacksQuorum))
+    return { partition: next.ordinal, updating: true, waitingFor: null, deletesNext: true };
+  const behind = updated.find((pod) => !(pod.ready && (pod.caughtUp || isReplacing)));
   if (behind !== undefined)
     return wait(
       `replica ${behind.ordinal} has been updated, but ${behind.ready ? 'is not known to have caught up' : 'is not ready'}`,
@@ -94,5 +116,8 @@ export function planRollout(input: RolloutInput): Rollout {
   const otherReady = pods.filter((pod) => pod.ordinal !== next.ordinal && pod.ready).length;
   if (next.ready && pods.length > 1 && otherReady === 0)
     return wait(`replica ${next.ordinal} is the only one that is ready`);
+  const voter = neededVoter(input, next);
+  if (voter !== undefined)
+    return wait(`replica ${voter} is not ready, so the group needs replica ${next.ordinal} for its quorum`);
   return { partition: next.ordinal, updating: true, waitingFor: null };
 }

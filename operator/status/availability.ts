@@ -5,6 +5,7 @@ import type { ReplicaReport } from '../replica/replica-api.ts';
 import type { Problem } from '../scale/plan.ts';
 import { condition, type BareCondition } from './condition.ts';
 import type { StatusInput } from './input.ts';
+import { noQuorum } from './quorum.ts';
 
 const reportsOfReady = ({ pods, reports }: StatusInput): ReplicaReport[] =>
   pods.flatMap(({ ready, ordinal }) => (ready ? (reports.get(ordinal) ?? []) : []));
@@ -32,6 +33,8 @@ function obstacle(input: StatusInput, ready: number): Problem | null {
 export function availableCondition(input: StatusInput): BareCondition {
   const { pods, refused, hibernated } = input;
   const ready = pods.filter((pod) => pod.ready).length;
+  const stopped = noQuorum(input);
+  if (stopped !== null) return condition('Available', false, stopped.reason, stopped.message);
   if (ready > 0) {
     const count = ready === 1 ? '1 replica is ready' : `${ready} replicas are ready`;
     const problem = obstacle(input, ready);

@@ -1,10 +1,12 @@
 /** Everything that makes an EdgeStore Degraded. */
 import { primaryServiceName } from '../desired/names.ts';
+import { electedPrimary } from '../replica/group.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
 import { isGroup, type EdgeStore } from '../resource/edgestore.ts';
 import type { EdgeStoreReplicaStatus, ReplicaStateName } from '../resource/status.ts';
 import type { Problem } from '../scale/plan.ts';
 import type { StatusInput } from './input.ts';
+import { imageTooOld, noQuorum } from './quorum.ts';
 
 /** Alarms about a peer port without TLS, which `tls.peer.source: None` accepts. */
 const PEER_PORT_ALARMS: ReadonlySet<string> = new Set(['insecurePeerPort', 'unprovenPeer']);
@@ -119,6 +121,21 @@ function notReady({ pods, updating }: StatusInput, replicas: readonly EdgeStoreR
       ];
 }
 
+/** While replicas start for the first time or wake up, some of them are there before the others. */
+function quorumProblems(input: StatusInput, replicas: readonly EdgeStoreReplicaStatus[]): Problem[] {
+  const isStarting = replicas.every(({ state }) => state === 'Starting');
+  return [isStarting ? null : noQuorum(input), imageTooOld(input)].filter((problem) => problem !== null);
+}
+
+/** Whether a replica's problem needs no person: it passes by itself, or the operator has a better view. */
+function isExpected({ updating, reports }: StatusInput, problem: string): boolean {
+  if (problem.startsWith('the members of group ')) return updating;
+  // Each member says so at its start, until it has reached the others.
+  if (problem.startsWith('a new quorum group needs'))
+    return electedPrimary([...reports.values()]) !== undefined;
+  return problem.startsWith('no quorum:');
+}
+
 /** The most important problem first. */
 export function allProblems(
   input: StatusInput,
@@ -131,13 +148,14 @@ export function allProblems(
   const alarms = [...reports.values()].flatMap((report) =>
     report.alarms
       .filter((alarm) => tls.peer.source !== 'None' || !PEER_PORT_ALARMS.has(alarm))
+      .filter((alarm) => alarm !== 'groupSettings' || !input.updating)
       .map((alarm) => `${alarm} on ${report.name}`),
   );
   const isRejecting = [...reports.values()].some((report) =>
     report.alarms.some((alarm) => REJECTING_ALARMS.has(alarm)),
   );
   const tasks = [...reports.values()].flatMap((report) =>
-    (report.problems ?? []).map((problem) => `${report.name}: ${problem}`),
+    (report.problems ?? []).filter((problem) => !isExpected(input, problem)).map((problem) => `${report.name}: ${problem}`),
   );
   const { backup, bootstrap } = store.status ?? {};
   return [
@@ -145,6 +163,7 @@ export function allProblems(
     ...(bootstrap?.phase === 'Failing'
       ? [{ reason: 'BootstrapFailing', message: `cannot load the initial data: ${bootstrap.message}` }]
       : []),
+    ...quorumProblems(input, replicas),
     ...podProblems(input),
     ...memberProblems(replicas),
     ...notReady(input, replicas),

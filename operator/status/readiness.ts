@@ -22,6 +22,7 @@ const NEEDS_PERSON: ReadonlySet<string> = new Set([
   'DataLost',
   'ForeignVolume',
   'IdentityLost',
+  'ImageTooOld',
   'ProgressDeadlineExceeded',
   'StaleVolume',
   'TooFewReplicas',

@@ -19,6 +19,7 @@ import { availableCondition, primaryOf } from './availability.ts';
 import { condition, previousCondition, stamped, type BareCondition } from './condition.ts';
 import { writeBoundCondition } from './load.ts';
 import { allProblems } from './problems.ts';
+import { quorumActivity, quorumConditions, quorumStatus } from './quorum.ts';
 import { isTested, readinessConditions, storeReadiness } from './readiness.ts';
 import { replicaStatus } from './replicas.ts';
 import { fleetStatus } from './fleet.ts';
@@ -65,7 +66,7 @@ function activity(input: StatusInput, replicas: readonly EdgeStoreReplicaStatus[
       reason: 'FormingGroup',
       message: `waiting for all replicas to follow one primary of the group ${group}`,
     };
-  return null;
+  return quorumActivity(input);
 }
 
 /** @param isOverdue whether the activity has made no progress for too long */
@@ -149,7 +150,8 @@ function phaseOf(
   if (current < desired || ready < current) return 'ScalingOut';
   if (current > desired) return 'ScalingIn';
   const hasPassed = all.some((one) => one.type === 'Replicating' && isTested(one));
-  return hasPassed && is('Available', 'True') && group === store.spec.group ? 'Ready' : 'Starting';
+  const hasFormed = group === store.spec.group && is('Progressing', 'False');
+  return hasPassed && is('Available', 'True') && hasFormed ? 'Ready' : 'Starting';
 }
 
 /**
@@ -219,6 +221,7 @@ export function computeStatus(input: StatusInput): EdgeStoreStatus {
       : condition('ScaleInBlocked', true, scaleInBlocked.reason, scaleInBlocked.message),
     writeBoundCondition(input),
     openToAllCondition(input),
+    ...quorumConditions(input),
     ...readinessConditions({
       ...readiness,
       message: steady(readiness.message, previousCondition(store, 'Ready')?.message),
@@ -243,6 +246,7 @@ export function computeStatus(input: StatusInput): EdgeStoreStatus {
     ...(image === undefined ? {} : { image }),
     ...(primary === undefined ? {} : { primary }),
     ...(input.group === undefined ? {} : { group: input.group }),
+    ...quorumStatus(input),
     ...(drain === null ? {} : { drain }),
     ...(backup === undefined ? {} : { backup }),
     ...(bootstrap === undefined ? {} : { bootstrap }),

@@ -12,11 +12,16 @@
 {{- end }}
 {{- range list "replicas" "autoscaling" "federation" "fleet" "tls" }}
 {{- if hasKey $.Values.store.spec . }}
-{{- fail (printf "store.spec.%s cannot be set: the store of a hub is one replica with client certificates. For more, use etcd.endpoints" .) }}
+{{- fail (printf "store.spec.%s cannot be set: the store of a hub has client certificates, and one replica or, with store.quorum, three. For another store, use etcd.endpoints" .) }}
 {{- end }}
 {{- end }}
 {{- $fixed := dict "replicas" 1 "tls" (dict "client" (dict "source" "SelfSigned" "clientCertAuth" true)) }}
 {{- $shared := dict "image" (include "hub.image" .) }}
+{{- if .Values.store.quorum }}
+{{- $_ := set $fixed "replicas" 3 }}
+{{- $_ = set $shared "group" "main" }}
+{{- $_ = set $shared "withoutQuorum" "stop" }}
+{{- end }}
 {{- range $key, $value := dict "imagePullSecrets" .Values.image.pullSecrets "nodeSelector" .Values.nodeSelector "tolerations" .Values.tolerations }}
 {{- if $value }}
 {{- $_ := set $shared $key $value }}

@@ -87,6 +87,11 @@ spec:
           jsonPath: .status.conditions[?(@.type=='OpenToAll')].status
           description: Whether any pod can read and delete all data
           priority: 1
+        - name: Group kind
+          type: string
+          jsonPath: .status.groupKind
+          description: Whether the group needs a quorum
+          priority: 1
       schema:
         openAPIV3Schema:
           type: object
@@ -155,13 +160,31 @@ spec:
                   description: >-
                     Makes the replicas a group with this name. A group behaves like one etcd: clients may use any replica through the Service NAME-client, and
                     added replicas take over reads and watches. Set it if the replicas are at one site, because each write waits for a second replica. In a
-                    federation, each EdgeStore needs another name. It can be added and removed, but not changed. If unset, each replica has its own revisions,
-                    and compare-and-swap, locks and elections need the Service NAME-primary.
+                    federation, each EdgeStore needs another name. It can be added, but not changed, and removed only from a merging group. If unset, each
+                    replica has its own revisions, and compare-and-swap, locks and elections need the Service NAME-primary.
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                   maxLength: 63
                   x-kubernetes-validations:
                     - rule: self == oldSelf
                       message: 'group cannot be renamed: during the rolling update, there would be two groups'
+                withoutQuorum:
+                  type: string
+                  description: >-
+                    What the replicas of a group do when they reach no majority. stop makes a quorum group, which is as safe as etcd, and needs three replicas
+                    to survive the loss of one. continue makes a merging group, in which each part goes on alone, so that two clients can hold one lock. It can
+                    be changed while the group serves. If unset, a group keeps its kind and a new one merges, except that writeAcks above 1 makes a quorum group
+                    of a new group, and of one in which it is a majority of the replicas, or of autoscaling.maxReplicas.
+                  enum:
+                    - stop
+                    - continue
+                voters:
+                  type: integer
+                  description: >-
+                    How many replicas of a quorum group vote, at most. The others serve clients, but no write waits for them. Defaults to 5, or to 3 if
+                    autoscaling.minReplicas is below 5, but to at least twice writeAcks minus 1.
+                  format: int32
+                  minimum: 1
+                  maximum: 7
                 autoscaling:
                   type: object
                   description: >-
@@ -1313,6 +1336,20 @@ spec:
                   maxItems: 64
                   x-kubernetes-list-type: atomic
               x-kubernetes-validations:
+                - rule: '!has(self.withoutQuorum) || has(self.group)'
+                  message: 'withoutQuorum needs group: without it, each replica writes alone'
+                  fieldPath: .withoutQuorum
+                - rule: >-
+                    !has(self.withoutQuorum) || !has(self.extraArgs) || self.extraArgs.all(a, !a.startsWith('--without-quorum') &&
+                    !a.startsWith('--group-voters'))
+                  message: with withoutQuorum, extraArgs must have neither --without-quorum nor --group-voters
+                  fieldPath: .extraArgs
+                - rule: '!has(self.voters) || has(self.group)'
+                  message: 'voters needs group: without it, each replica writes alone'
+                  fieldPath: .voters
+                - rule: '!has(self.voters) || !has(self.extraArgs) || self.extraArgs.all(a, !a.startsWith(''--without-quorum'') && !a.startsWith(''--group-voters''))'
+                  message: with voters, extraArgs must have neither --without-quorum nor --group-voters
+                  fieldPath: .extraArgs
                 - rule: '!has(self.bootstrap) || has(oldSelf.bootstrap)'
                   message: 'bootstrap cannot be added after creation: data are only loaded into a new EdgeStore'
                   fieldPath: .bootstrap
@@ -1414,6 +1451,21 @@ spec:
                   type: string
                   description: The name in spec.group, once the replicas have formed the group. From then on, clients may use any.
                   maxLength: 253
+                groupKind:
+                  type: string
+                  description: Whether the group stops without a quorum, or each part goes on and is merged later.
+                  enum:
+                    - Quorum
+                    - Merging
+                voters:
+                  type: array
+                  description: The replicas that vote in a quorum group.
+                  items:
+                    type: string
+                    description: Name of a pod.
+                    maxLength: 253
+                  maxItems: 256
+                  x-kubernetes-list-type: atomic
                 drain:
                   type: object
                   description: The replica that is being removed. After a restart, the operator continues the drain from this record.
@@ -1676,6 +1728,12 @@ spec:
               default:
                 observedGeneration: -1
           x-kubernetes-validations:
+            - rule: >-
+                !has(oldSelf.status) || !has(oldSelf.status.groupKind) || oldSelf.status.groupKind != 'Quorum' || !has(oldSelf.spec.group) ||
+                has(self.spec.group)
+              message: >-
+                the replicas of a quorum group do not start without spec.group: first set spec.withoutQuorum to continue, and wait until status.groupKind is
+                Merging
             - rule: size(self.metadata.name) <= 44
               message: the name must have at most 44 characters
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')

@@ -23,6 +23,14 @@ const secretTls = { peer: { source: 'Secret', secretName: 's' } };
 export const refusals: readonly Refusal[] = [
   // Validation rules of the CRD.
   { name: 'a renamed group', before: { group: 'a' }, spec: { group: 'b' }, error: 'group cannot be renamed' },
+  { name: 'a quorum without a group', spec: { withoutQuorum: 'stop' }, error: 'withoutQuorum needs group' },
+  { name: 'voters without a group', spec: { voters: 3 }, error: 'voters needs group' },
+  { name: 'eight voters', spec: { group: 'a', voters: 8 }, error: 'spec.voters' },
+  {
+    name: 'a flag that contradicts withoutQuorum',
+    spec: { group: 'a', withoutQuorum: 'stop', extraArgs: ['--without-quorum=continue'] },
+    error: 'extraArgs must have neither',
+  },
   { name: 'a group with a variable in its name', spec: { group: '$(POD_NAME)' }, error: 'spec.group' },
   {
     name: 'a backup without a bucket or a volume',

@@ -26,6 +26,8 @@ const RELEASES = [
 const INTENDED = [
   // With more writeAcks than replicas, no release acknowledges a write.
   '.spec: rule has(self.autoscaling) || has(self.federation) || self.writeAcks <= self.replicas',
+  // No release has status.groupKind.
+  ': rule !has(oldSelf.status) || !has(oldSelf.status.groupKind) || ',
   // This pattern is wider than that of 0.4.0.
   '.prometheusRule.runbookUrl: pattern "^(https?://.*)?$"',
 ];

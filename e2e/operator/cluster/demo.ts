@@ -22,7 +22,7 @@ await step('one command leads to a store that takes the put which it prints', as
   const printed = await shell(`npm run cluster -- demo --name ${NAME}`);
   firstPut = /first put:\n\n([^]*?)\n\n/.exec(printed)![1]!;
   const answer = await shell(firstPut);
-  assert.match(answer, /^OK\ndefault\/autoscaled: .*group main/);
+  assert.match(answer, /^OK\ndefault\/autoscaled: .*quorum group main/);
 });
 await step("the README's store and put work in the same shell", async () => {
   await using dir = TempDir.create('demo');

@@ -40,6 +40,10 @@ export async function firstPut(store: DeployedStore, dir: TempDir): Promise<void
   ];
   const certificate = [`--cert=${dir.join('first-put/tls.crt')}`, `--key=${dir.join('first-put/tls.key')}`];
   assert.equal((await run(tool('etcdctl'), [...certificate, ...get])).stdout, 'hello\nworld\n');
+  const { header } = JSON.parse((await run(tool('etcdctl'), [...certificate, ...get, '-w=json'])).stdout) as {
+    header: { revision: number };
+  };
+  assert.ok(header.revision < 100, `the revisions do not count by 1: ${header.revision}`);
   assert.equal((await run(tool('etcdctl'), ['--command-timeout=2s', ...get])).stdout, '');
   assert.equal((await store.condition('OpenToAll'))?.reason, 'Certificates');
 }

@@ -60,6 +60,8 @@ await step(
       '--timeout=4m',
     ]);
     assert.equal((await store.endpoints()).length, 3);
+    const { groupKind, voters } = (await store.get()).status ?? {};
+    assert.deepEqual([groupKind, voters], ['Quorum', ['minimal-0', 'minimal-1', 'minimal-2']]);
     const took = (Date.now() - installed) / 1000;
     const table = await until('kubectl get shows that the EdgeStore is synced', 60, async () => {
       const text = await cluster.kubectl(['get', 'est', '-n', namespace]);

@@ -112,7 +112,12 @@ export async function changeGroup(store: DeployedStore, group: string | null): P
     until('the clients make progress', 60, () => counter.acknowledged.length > from + 20);
   try {
     await progress();
-    await store.patch({ group });
+    if (group === null && (await store.get()).status?.groupKind === 'Quorum') {
+      await assert.rejects(store.patch({ group, withoutQuorum: null }), /first set spec.withoutQuorum/);
+      await store.patch({ withoutQuorum: 'continue' });
+      assert.equal((await store.settled(300)).status?.groupKind, 'Merging');
+    }
+    await store.patch({ group, withoutQuorum: null });
     assert.equal((await store.settled(300)).status?.group, group ?? undefined);
     await progress();
   } finally {

@@ -1,7 +1,7 @@
 /**
- * From `helm install` and the unchanged sample, the autoscaler takes a group from 2 replicas to 5 and back.
- * A kube-apiserver, readers, watchers and a counter use its one Service all the time. The sample waits five
- * minutes before it scales in, so this takes about a quarter of an hour.
+ * From `helm install` and the unchanged sample, the autoscaler takes a group from 3 replicas to 5 and back.
+ * Then all its pods are stopped and started. A kube-apiserver, watchers and a counter use its one Service all
+ * the time. The sample waits five minutes before it scales in, so this takes about twenty minutes.
  *
  *   node e2e/operator/scaling/group.ts [--name e2e-group] [--keep]
  */
@@ -21,6 +21,7 @@ import { DeployedStore, prefixEnd } from '../store.ts';
 import { Counter } from '../traffic/contenders.ts';
 import { Meter } from '../traffic/meter.ts';
 import { Watcher } from '../traffic/watcher.ts';
+import { loseMostVolumes, progress, restartAll } from './outages.ts';
 import { Readers, benchmarkTarget } from './readers.ts';
 import { Sampler, type Sample } from './samples.ts';
 import { enterOwnMounts, reachByName } from './service-name.ts';
@@ -29,7 +30,7 @@ enterOwnMounts();
 const { values } = parseArgs({
   options: { name: { type: 'string', default: 'e2e-group' }, keep: { type: 'boolean', default: false } },
 });
-const [MIN, MAX] = [2, 5];
+const [MIN, MAX] = [3, 5];
 const [DATA, COUNTER, QUIET] = ['/data/', '/counter/', '/quiet'];
 const SAMPLE_MS = 10_000;
 const READS_PER_PROGRAM = 2_000;
@@ -73,7 +74,7 @@ const cacheLists = (): Promise<number> => plane.metric('apiserver_watch_cache_in
 const watchers = Array.from({ length: 6 }, () => new Watcher(() => url, COUNTER));
 await until('all watchers have listed', 60, () => watchers.every(({ connected }) => connected));
 const counter = new Counter(url, COUNTER, 3);
-// So few that two replicas are below the target without the readers.
+// So few that three replicas are below the target without the readers.
 counter.pauseMs = 600;
 await until('the counter runs', 60, () => counter.acknowledged.length > 20);
 const listsBefore = await cacheLists();
@@ -125,6 +126,7 @@ await step(
       (each) => Math.min(...sharesOf(each)) >= 0.5 / MAX,
     );
     assert.equal((await store.condition('WriteBound'))?.status, 'False');
+    assert.deepEqual((await store.get()).status?.voters, ['autoscaled-0', 'autoscaled-1', 'autoscaled-2']);
     return `shares of the reads: ${sharesOf(sample)
       .map((share) => (100 * share).toFixed(0))
       .join(', ')} %`;
@@ -143,16 +145,22 @@ await step('each replica has taken over watches', async () => {
     .join(', ')}`;
 });
 
-await step('without the readers it shrinks to 2 replicas, and is never Degraded meanwhile', () =>
+await step('without the readers it shrinks to 3 replicas, and is never Degraded meanwhile', () =>
   store.neverDegraded(async () => {
-    await observe('two replicas remain', 780, ({ desired, ready }) => desired === MIN && ready === MIN);
+    await observe('three replicas remain', 780, ({ desired, ready }) => desired === MIN && ready === MIN);
     await store.ready(MIN, 120);
   }),
 );
 
+await step('all pods stop one after another, and start in the opposite order', () =>
+  restartAll(store, counter, [2, 1, 0]),
+);
+await step('all pods stop one after another, and start in the same order', () =>
+  restartAll(store, counter, [0, 1, 2]),
+);
+
 await step('the counter is exact, and no watch has missed an event or listed again', async () => {
-  const before = counter.acknowledged.length;
-  await until('the counter still runs', 60, () => counter.acknowledged.length > before + 5);
+  await progress(counter);
   await counter.stop();
   const keys = await DeployedStore.list(url, COUNTER);
   counter.checkKeys(keys);
@@ -181,6 +189,12 @@ await step('under writes, the status says that more replicas would not help', as
     '--total=100000',
   ]);
   await store.waitFor('WriteBound', 'True', 150).finally(() => writers.stop());
+});
+
+await step('after the loss of two volumes, the survivor goes on when a person says so', async () => {
+  const before = await DeployedStore.list(url, COUNTER);
+  await loseMostVolumes(store);
+  assert.deepEqual(await DeployedStore.list(url, COUNTER), before);
 });
 
 if (hasFailed()) await cluster.diagnose(namespace);

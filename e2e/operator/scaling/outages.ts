@@ -1,0 +1,97 @@
+/** Outages of a quorum group with three replicas, from which it must return. */
+import assert from 'node:assert/strict';
+import { dirname, join } from 'node:path';
+import { kubeconfigPath } from '../../../hack/cluster/kubeconfig.ts';
+import { run } from '../../support/process.ts';
+import { until } from '../../support/until.ts';
+import { tool } from '../../tools/tools.ts';
+import { cordon } from '../cases/disruptions.ts';
+import { ROOT } from '../real-cluster.ts';
+import { isReady, type DeployedStore, type Pod } from '../store.ts';
+import type { Counter } from '../traffic/contenders.ts';
+
+const REPLICAS = 3;
+const HOLD = 'e2e.edgestore.dev/hold';
+
+const podOf = async (store: DeployedStore, ordinal: number): Promise<Pod | undefined> =>
+  (await store.pods()).find(({ metadata }) => metadata.name === `${store.name}-${ordinal}`);
+
+export function progress(counter: Counter): Promise<unknown> {
+  const before = counter.acknowledged.length;
+  return until('the counter goes on', 90, () => counter.acknowledged.length > before + 5);
+}
+
+export const noQuorum = (store: DeployedStore): Promise<unknown> =>
+  until('the status says that there is no quorum', 90, async () => {
+    const [available, quorum] = [await store.condition('Available'), await store.condition('HasQuorum')];
+    return available?.reason === 'NoQuorum' && quorum?.status === 'False';
+  });
+
+/** Stops a pod in order. A finalizer keeps its name taken, so that the StatefulSet cannot start it again. */
+async function stop(store: DeployedStore, ordinal: number): Promise<void> {
+  const path = `/api/v1/namespaces/${store.namespace}/pods/${store.name}-${ordinal}`;
+  await store.cluster.api.patch(path, { metadata: { finalizers: [HOLD] } });
+  await store.cluster.api.remove(path);
+  await until(`replica ${ordinal} has ended`, 90, async () =>
+    ['Succeeded', 'Failed'].includes((await podOf(store, ordinal))?.status.phase ?? ''),
+  );
+}
+
+async function start(store: DeployedStore, ordinal: number): Promise<void> {
+  const path = `/api/v1/namespaces/${store.namespace}/pods/${store.name}-${ordinal}`;
+  await store.cluster.api.patch(path, { metadata: { finalizers: null } });
+  await until(`replica ${ordinal} runs`, 90, async () => {
+    const pod = await podOf(store, ordinal);
+    return pod?.metadata.deletionTimestamp === undefined && pod?.status.phase === 'Running';
+  });
+}
+
+/** Stops all pods one after another, and starts them in `order`. The first to stop misses writes. */
+export async function restartAll(store: DeployedStore, counter: Counter, order: number[]): Promise<void> {
+  await stop(store, 0);
+  await progress(counter);
+  await stop(store, 1);
+  await noQuorum(store);
+  await stop(store, 2);
+  const [first, second, third] = order as [number, number, number];
+  const before = counter.acknowledged.length;
+  await start(store, first);
+  await noQuorum(store);
+  assert.equal(counter.acknowledged.length, before, 'one replica has acknowledged a write');
+  assert.deepEqual((await store.pods()).filter(isReady), []);
+  await start(store, second);
+  await progress(counter);
+  await start(store, third);
+  await store.ready(REPLICAS, 120);
+}
+
+/** Takes the volumes of two replicas away, and lets the third go on with `kubectl edgestore group continue`. */
+export async function loseMostVolumes(store: DeployedStore): Promise<void> {
+  const { cluster, namespace, name } = store;
+  const override = (...flags: string[]) =>
+    run(
+      process.execPath,
+      [join(ROOT, 'operator/kubectl/main.ts'), 'group', 'continue', `${name}-0`, '-n', namespace, ...flags],
+      {
+        timeoutMs: 120_000,
+        env: {
+          KUBECONFIG: kubeconfigPath(cluster.settings),
+          PATH: `${dirname(tool('kubectl'))}:${process.env['PATH']}`,
+        },
+      },
+    );
+  assert.match((await override('--yes')).stderr, /reaches a quorum/);
+  // Otherwise the first could be replaced before the second is lost.
+  await cordon(cluster, true);
+  const lost = [`${name}-1`, `${name}-2`];
+  await cluster.kubectl(['delete', 'pvc', '-n', namespace, '--wait=false', ...lost.map((pod) => `data-${pod}`)]);
+  await cluster.kubectl(['delete', 'pod', '-n', namespace, ...lost]).finally(() => cordon(cluster, false));
+  await noQuorum(store);
+  const unasked = await override();
+  assert.notEqual(unasked.code, 0);
+  assert.match(unasked.stdout + unasked.stderr, /Switch the other voters off[^]*nothing was changed/);
+  const { code, stderr } = await override('--yes');
+  assert.equal(code, 0, stderr);
+  await store.ready(REPLICAS, 240);
+  await until('all replicas vote', 60, async () => (await store.get()).status?.voters?.length === REPLICAS);
+}
