@@ -114,7 +114,7 @@ export const longSuites: readonly Suite[] = [
     'operator/scaling-group',
     'The autoscaled sample goes from 3 replicas to 5 and back, and through outages, under a kube-apiserver and a counter',
     ['e2e/operator/scaling/group.ts'],
-    25,
+    35,
     {
       tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'],
       debian: ['containers'],

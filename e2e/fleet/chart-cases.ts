@@ -22,6 +22,7 @@ export const ALL_PARTS: Readonly<Record<string, unknown>> = {
   'gateway.service.annotations': { a: 'b' },
   'apiserver.hosts': ['hub.example', '192.0.2.1', '2001:db8::1'],
   'apiserver.logs': true,
+  'store.quorum': true,
   'store.spec.logLevel': 'warn',
 };
 export const OWN_ETCD_AND_KEYS: Readonly<Record<string, unknown>> = {
@@ -91,6 +92,17 @@ export const hubCases: readonly ChartCase[] = [
         for (const name of ['gateway', 'apiserver'])
           assert.equal(JSON.stringify(one('Deployment', name)).includes('"--protect-sites"'), isOn);
       }
+    },
+  },
+  {
+    name: 'hub: the store is a quorum group of three only with store.quorum',
+    async run() {
+      const fields = async (values: Record<string, unknown>): Promise<unknown[]> => {
+        const store = (await render(values, HUB_CHART)).one('EdgeStore');
+        return ['replicas', 'group', 'withoutQuorum'].map((field) => at(store, `spec.${field}`));
+      };
+      assert.deepEqual(await fields({}), [1, undefined, undefined]);
+      assert.deepEqual(await fields({ 'store.quorum': true }), [3, 'main', 'stop']);
     },
   },
   {

@@ -18,7 +18,10 @@ export interface LiveGroup {
  * The value of `--without-quorum`; undefined leaves it to the replicas.
  * @param live undefined unless a StatefulSet exists, and its replicas are a group
  */
-export function withoutQuorumOf({ spec, status }: EdgeStore, live?: LiveGroup): EdgeStoreSpec['withoutQuorum'] {
+export function withoutQuorumOf(
+  { spec, status }: EdgeStore,
+  live?: LiveGroup,
+): EdgeStoreSpec['withoutQuorum'] {
   const { group, withoutQuorum, writeAcks, autoscaling } = spec;
   if (group === undefined) return undefined;
   if (withoutQuorum !== undefined) return withoutQuorum;
@@ -44,7 +47,8 @@ export function votersOf({ voters, autoscaling, writeAcks }: EdgeStoreSpec): num
 export function quorumVariables(store: EdgeStore, live?: LiveGroup): { name: string; value: string }[] {
   const { spec } = store;
   const withoutQuorum = withoutQuorumOf(store, live);
-  const namesVoters = spec.voters !== undefined || (withoutQuorum === 'stop' && spec.autoscaling !== undefined);
+  const namesVoters =
+    spec.voters !== undefined || (withoutQuorum === 'stop' && spec.autoscaling !== undefined);
   return [
     ...(withoutQuorum === undefined ? [] : [{ name: WITHOUT_QUORUM_VARIABLE, value: withoutQuorum }]),
     ...(namesVoters ? [{ name: VOTERS_VARIABLE, value: String(votersOf(spec)) }] : []),

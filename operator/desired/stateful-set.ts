@@ -200,7 +200,10 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
         name: CONTAINER,
         image,
         ...(imagePullPolicy === '' ? {} : { imagePullPolicy }),
-        args: ['serve', ...replicaArguments(store, clusterDomain, HOME, token, keepsQuota, host, input.liveGroup)],
+        args: [
+          'serve',
+          ...replicaArguments(store, clusterDomain, HOME, token, keepsQuota, host, input.liveGroup),
+        ],
         env: [
           { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
           { name: 'CLUSTER_STATE', ...fromConfigMap(peers, 'state') },

@@ -57,11 +57,26 @@ export async function targetOf(flags: PluginFlags): Promise<KubectlTarget> {
  * The arguments with which kubectl runs a command of `edgestore` in the pod of a replica.
  * @param hasTerminal whether the command gets the user's terminal, so that it can ask
  */
-export function execArguments(pod: string, command: readonly string[], flags: PluginFlags, hasTerminal = false): string[] {
+export function execArguments(
+  pod: string,
+  command: readonly string[],
+  flags: PluginFlags,
+  hasTerminal = false,
+): string[] {
   const given = (['namespace', 'kubeconfig', 'context', 'cluster', 'user'] as const).flatMap((name) =>
     flags[name] ? [`--${name}=${flags[name]}`] : [],
   );
-  return [...given, 'exec', ...(hasTerminal ? ['-it'] : []), pod, '-c', CONTAINER, '--', 'edgestore', ...command];
+  return [
+    ...given,
+    'exec',
+    ...(hasTerminal ? ['-it'] : []),
+    pod,
+    '-c',
+    CONTAINER,
+    '--',
+    'edgestore',
+    ...command,
+  ];
 }
 
 export const print = (text: string): void => void process.stdout.write(`${printableLines(text)}\n`);

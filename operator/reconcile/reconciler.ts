@@ -223,7 +223,7 @@ export class Reconciler {
     if (scale.scaleOutBlocked !== null) problems.push(scale.scaleOutBlocked);
     if (repair.problem !== null) problems.push(repair.problem);
 
-    const unwritten = {
+    const unwritten: Rollout & { readonly isWritten: boolean } = {
       partition: live?.rollout.partition ?? 0,
       updating: wasUpdating(store),
       waitingFor: null,

@@ -135,7 +135,8 @@ export async function writeStatefulSet(
     resourceVersion: changes ? live.object.metadata.resourceVersion : undefined,
   });
   // Not before the partition has been written: the pod would return with the old template.
-  const stuck = rollout.deletesNext && partition === live?.rollout.partition ? pods.get(partition) : undefined;
+  const stuck =
+    rollout.deletesNext && partition === live?.rollout.partition ? pods.get(partition) : undefined;
   if (problem === null && stuck !== undefined && stuck.metadata.deletionTimestamp === undefined)
     await writer.delete(kinds.pod, stuck);
   const updatesNext =

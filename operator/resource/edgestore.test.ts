@@ -86,7 +86,7 @@ test.each([
   ['500ms', 500],
 ])('%s is %d ms', (text, ms) => expect(durationMs(text)).toBe(ms));
 
-test('each sample is closed, and is a group unless its replicas are at different sites', () => {
+test('each sample is closed, and is a quorum group unless its replicas are at different sites', () => {
   const folder = join(import.meta.dirname, '../../crds/samples');
   const stores = readdirSync(folder)
     .flatMap((file) => loadAll(readFileSync(join(folder, file), 'utf8')) as ReturnType<typeof edgestore>[])
@@ -94,7 +94,7 @@ test('each sample is closed, and is a group unless its replicas are at different
   expect(
     stores.filter(({ spec }) => !spec.tls?.client?.clientCertAuth && !spec.networkPolicy?.clientFrom),
   ).toEqual([]);
-  expect(stores.filter(({ spec }) => spec.group === undefined).map(({ metadata }) => metadata.name)).toEqual([
-    'edge-sites',
-  ]);
+  expect(
+    stores.filter(({ spec }) => spec.withoutQuorum !== 'stop').map(({ metadata }) => metadata.name),
+  ).toEqual(['edge-sites']);
 });

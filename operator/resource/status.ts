@@ -65,7 +65,8 @@ const condition = conditionOf(
      creating, scaling or updating replicas. Degraded: something needs attention; message says what. Synced:
      every replica has caught up with the others. Replicating: a test write at each replica was read at
      all others. ScaleInBlocked: a replica cannot be drained within spec.drainTimeout. WriteBound: most of the
-     load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all data.`,
+     load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all data.
+     HasQuorum, only in a group: it is a quorum group, and most of its voters reach each other.`,
 );
 
 /** Lag is reported in steps: an exact value would change, and be written, every few seconds. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { reports } from '../testing.ts';
+import { groupOf, report, reports } from '../testing.ts';
 import type { EdgeStoreStatus } from '../resource/status.ts';
 import { planRepair, type RepairInput, type RepairPod } from './repair.ts';
 
@@ -161,4 +161,33 @@ describe('no replica has data', () => {
   });
   test('a replica that only restarts is no loss', () =>
     expect(plan({ ...only, reports: new Map() })).toEqual(nothing));
+});
+
+describe('a survivor without a quorum', () => {
+  const survivor = (voters: number[], alarms: string[] = []) => {
+    const group = { kind: 'quorum', hasMajority: false, voters: voters.map((of) => `shop-${of}`) } as const;
+    const own = report(0, voters, { ...groupOf(0, [0], group), serving: false, alarms });
+    return { replicas: voters.length, reports: new Map([[0, own]]) };
+  };
+  const pods = new Map([
+    [0, pod()],
+    [1, pod({ withoutVolumeMs: 60_000 })],
+  ]);
+  const withSecond = (second: ReturnType<typeof claim>) =>
+    new Map([
+      [0, claim('c0')],
+      [1, second],
+    ]);
+  test('is enough to replace a volume that no longer exists', () =>
+    expect(plan({ ...survivor([0, 1, 2]), pods, claims: withSecond(claim('c1', true)) })).toMatchObject({
+      action: { type: 'replace', ordinal: 1 },
+    }));
+  test('is enough to give up a volume that may return only if it is one of two voters', () => {
+    expect(plan({ ...survivor([0, 1, 2]), pods, replaceAfterMs: 1 })).toEqual(nothing);
+    expect(plan({ ...survivor([0, 1]), pods, replaceAfterMs: 1 }).action?.type).toBe('replace');
+  });
+  test('removes the members whose disks are lost', () =>
+    expect(
+      plan({ ...survivor([0, 1], ['NO-MAJORITY']), pods, claims: withSecond(claim('new')) }).action,
+    ).toEqual({ type: 'forceRemove', ordinal: 0, members: ['a1'] }));
 });

@@ -102,3 +102,22 @@ test('a pod that is not ready is not said to be catching up', () =>
   expect(plan([pod(0, 'a'), pod(1, 'b', { ready: false, caughtUp: false })]).waitingFor).toBe(
     'replica 1 has been updated, but is not ready',
   ));
+
+test('without a quorum, the update goes on to the replicas that it may repair', () => {
+  const down = (ordinal: number) => pod(ordinal, 'a', { ready: false });
+  const at2 = { live: { ...live, partition: 2 }, voters: [0, 1, 2] };
+  const updated = pod(2, 'b', { ready: false, lacksQuorum: true });
+  expect(plan([down(0), down(1), updated], at2)).toMatchObject({ partition: 1, deletesNext: true });
+  // Here the new template is at fault.
+  expect(plan([pod(0, 'a'), pod(1, 'a'), updated], at2).partition).toBe(2);
+  expect(plan([down(0), down(1), { ...updated, lacksQuorum: false }], at2).partition).toBe(2);
+});
+test('an update ends no quorum, unless it may repair the voter that is down', () => {
+  const first = (more: Partial<RolloutPod>, voters: number[]) =>
+    plan([pod(0, 'a', more), pod(1, 'a'), pod(2, 'a')], { voters }).partition;
+  expect(first({ ready: false }, [0, 1, 2])).toBe(256);
+  expect(first({ ready: false, isFailing: true }, [0, 1, 2])).toBe(2);
+  expect(first({ ready: false }, [])).toBe(2);
+  // Two voters have no other way.
+  expect(first({}, [1, 2])).toBe(2);
+});

@@ -155,7 +155,9 @@ export function allProblems(
     report.alarms.some((alarm) => REJECTING_ALARMS.has(alarm)),
   );
   const tasks = [...reports.values()].flatMap((report) =>
-    (report.problems ?? []).filter((problem) => !isExpected(input, problem)).map((problem) => `${report.name}: ${problem}`),
+    (report.problems ?? [])
+      .filter((problem) => !isExpected(input, problem))
+      .map((problem) => `${report.name}: ${problem}`),
   );
   const { backup, bootstrap } = store.status ?? {};
   return [

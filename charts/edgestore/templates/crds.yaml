@@ -1618,7 +1618,7 @@ spec:
                           creating, scaling or updating replicas. Degraded: something needs attention; message says what. Synced: every replica has caught up
                           with the others. Replicating: a test write at each replica was read at all others. ScaleInBlocked: a replica cannot be drained within
                           spec.drainTimeout. WriteBound: most of the load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all
-                          data.
+                          data. HasQuorum, only in a group: it is a quorum group, and most of its voters reach each other.
                         maxLength: 316
                       status:
                         type: string

@@ -21,7 +21,7 @@ import { DeployedStore, prefixEnd } from '../store.ts';
 import { Counter } from '../traffic/contenders.ts';
 import { Meter } from '../traffic/meter.ts';
 import { Watcher } from '../traffic/watcher.ts';
-import { loseMostVolumes, progress, restartAll } from './outages.ts';
+import { loseMostVolumes, progress, restartAll, stopAtOnce, updateWithoutQuorum } from './outages.ts';
 import { Readers, benchmarkTarget } from './readers.ts';
 import { Sampler, type Sample } from './samples.ts';
 import { enterOwnMounts, reachByName } from './service-name.ts';
@@ -190,6 +190,9 @@ await step('under writes, the status says that more replicas would not help', as
   ]);
   await store.waitFor('WriteBound', 'True', 150).finally(() => writers.stop());
 });
+
+await step('the group returns after all pods were deleted, and from hibernation', () => stopAtOnce(store));
+await step('an update repairs a group that has no quorum', () => updateWithoutQuorum(store));
 
 await step('after the loss of two volumes, the survivor goes on when a person says so', async () => {
   const before = await DeployedStore.list(url, COUNTER);

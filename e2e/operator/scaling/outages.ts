@@ -5,7 +5,7 @@ import { kubeconfigPath } from '../../../hack/cluster/kubeconfig.ts';
 import { run } from '../../support/process.ts';
 import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
-import { cordon } from '../cases/disruptions.ts';
+import { cordon, nodeSelectorOf, setSchedulable } from '../cases/disruptions.ts';
 import { ROOT } from '../real-cluster.ts';
 import { isReady, type DeployedStore, type Pod } from '../store.ts';
 import type { Counter } from '../traffic/contenders.ts';
@@ -84,7 +84,14 @@ export async function loseMostVolumes(store: DeployedStore): Promise<void> {
   // Otherwise the first could be replaced before the second is lost.
   await cordon(cluster, true);
   const lost = [`${name}-1`, `${name}-2`];
-  await cluster.kubectl(['delete', 'pvc', '-n', namespace, '--wait=false', ...lost.map((pod) => `data-${pod}`)]);
+  await cluster.kubectl([
+    'delete',
+    'pvc',
+    '-n',
+    namespace,
+    '--wait=false',
+    ...lost.map((pod) => `data-${pod}`),
+  ]);
   await cluster.kubectl(['delete', 'pod', '-n', namespace, ...lost]).finally(() => cordon(cluster, false));
   await noQuorum(store);
   const unasked = await override();
@@ -94,4 +101,28 @@ export async function loseMostVolumes(store: DeployedStore): Promise<void> {
   assert.equal(code, 0, stderr);
   await store.ready(REPLICAS, 240);
   await until('all replicas vote', 60, async () => (await store.get()).status?.voters?.length === REPLICAS);
+}
+
+/** Two pods cannot run with their template, so the first that is updated has no quorum. */
+export async function updateWithoutQuorum(store: DeployedStore): Promise<void> {
+  const { cluster, namespace, name } = store;
+  await setSchedulable(cluster, name, true);
+  await store.patch({ nodeSelector: nodeSelectorOf(name) });
+  await store.settled(300);
+  await setSchedulable(cluster, name, false);
+  await cluster.kubectl(['delete', 'pod', '-n', namespace, `${name}-0`, `${name}-1`]);
+  await noQuorum(store);
+  await store.patch({ nodeSelector: null });
+  await store.settled(300);
+}
+
+/** Stops all pods at once: by deleting them, and by hibernation. */
+export async function stopAtOnce(store: DeployedStore): Promise<void> {
+  const names = (await store.pods()).map(({ metadata }) => metadata.name);
+  await store.cluster.kubectl(['delete', 'pod', '-n', store.namespace, ...names]);
+  await store.ready(REPLICAS, 180);
+  await store.patch({ hibernated: true });
+  await until('the store hibernates', 120, async () => (await store.get()).status?.phase === 'Hibernated');
+  await store.patch({ hibernated: false });
+  await store.settled(180);
 }
