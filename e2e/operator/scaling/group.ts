@@ -153,10 +153,10 @@ await step('without the readers it shrinks to 3 replicas, and is never Degraded 
 );
 
 await step('all pods stop one after another, and start in the opposite order', () =>
-  restartAll(store, counter, [2, 1, 0]),
+  restartAll(store, counter, 'opposite'),
 );
 await step('all pods stop one after another, and start in the same order', () =>
-  restartAll(store, counter, [0, 1, 2]),
+  restartAll(store, counter, 'same'),
 );
 
 await step('the counter is exact, and no watch has missed an event or listed again', async () => {
@@ -191,6 +191,11 @@ await step('under writes, the status says that more replicas would not help', as
   await store.waitFor('WriteBound', 'True', 150).finally(() => writers.stop());
 });
 
+await step('without the autoscaler, it keeps the replicas of its spec', async () => {
+  await store.patch({ autoscaling: null, replicas: MIN });
+  await store.settled(400);
+  await store.ready(MIN, 60);
+});
 await step('the group returns after all pods were deleted, and from hibernation', () => stopAtOnce(store));
 await step('an update repairs a group that has no quorum', () => updateWithoutQuorum(store));
 

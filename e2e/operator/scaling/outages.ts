@@ -1,4 +1,4 @@
-/** Outages of a quorum group with three replicas, from which it must return. */
+/** Outages of a quorum group with three voters. Except in `restartAll`, it must have no other replicas. */
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { kubeconfigPath } from '../../../hack/cluster/kubeconfig.ts';
@@ -7,10 +7,10 @@ import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
 import { cordon, nodeSelectorOf, setSchedulable } from '../cases/disruptions.ts';
 import { ROOT } from '../real-cluster.ts';
-import { isReady, type DeployedStore, type Pod } from '../store.ts';
+import { type DeployedStore, type Pod } from '../store.ts';
 import type { Counter } from '../traffic/contenders.ts';
 
-const REPLICAS = 3;
+const VOTERS = 3;
 const HOLD = 'e2e.edgestore.dev/hold';
 
 const podOf = async (store: DeployedStore, ordinal: number): Promise<Pod | undefined> =>
@@ -46,23 +46,33 @@ async function start(store: DeployedStore, ordinal: number): Promise<void> {
   });
 }
 
-/** Stops all pods one after another, and starts them in `order`. The first to stop misses writes. */
-export async function restartAll(store: DeployedStore, counter: Counter, order: number[]): Promise<void> {
-  await stop(store, 0);
-  await progress(counter);
-  await stop(store, 1);
-  await noQuorum(store);
-  await stop(store, 2);
-  const [first, second, third] = order as [number, number, number];
+/**
+ * Stops all pods one after another, and starts them again. The first to stop misses writes. The autoscaler may
+ * add replicas at any time, because a start costs CPU.
+ */
+export async function restartAll(
+  store: DeployedStore,
+  counter: Counter,
+  order: 'same' | 'opposite',
+): Promise<void> {
+  const ordinals = (await store.pods()).map((_, ordinal) => ordinal);
+  for (const ordinal of ordinals) {
+    await stop(store, ordinal);
+    if (ordinal === 0) await progress(counter);
+    if (ordinal === 1) await noQuorum(store);
+  }
   const before = counter.acknowledged.length;
-  await start(store, first);
-  await noQuorum(store);
-  assert.equal(counter.acknowledged.length, before, 'one replica has acknowledged a write');
-  assert.deepEqual((await store.pods()).filter(isReady), []);
-  await start(store, second);
-  await progress(counter);
-  await start(store, third);
-  await store.ready(REPLICAS, 120);
+  let voters = 0;
+  for (const ordinal of order === 'same' ? ordinals : ordinals.toReversed()) {
+    await start(store, ordinal);
+    if (ordinal < VOTERS) voters++;
+    if (2 * voters > VOTERS) await progress(counter);
+    else {
+      await noQuorum(store);
+      assert.equal(counter.acknowledged.length, before, 'a minority has acknowledged a write');
+    }
+  }
+  await store.settled(180);
 }
 
 /** Takes the volumes of two replicas away, and lets the third go on with `kubectl edgestore group continue`. */
@@ -99,8 +109,8 @@ export async function loseMostVolumes(store: DeployedStore): Promise<void> {
   assert.match(unasked.stdout + unasked.stderr, /Switch the other voters off[^]*nothing was changed/);
   const { code, stderr } = await override('--yes');
   assert.equal(code, 0, stderr);
-  await store.ready(REPLICAS, 240);
-  await until('all replicas vote', 60, async () => (await store.get()).status?.voters?.length === REPLICAS);
+  await store.ready(VOTERS, 240);
+  await until('all replicas vote', 60, async () => (await store.get()).status?.voters?.length === VOTERS);
 }
 
 /** Two pods cannot run with their template, so the first that is updated has no quorum. */
@@ -120,7 +130,7 @@ export async function updateWithoutQuorum(store: DeployedStore): Promise<void> {
 export async function stopAtOnce(store: DeployedStore): Promise<void> {
   const names = (await store.pods()).map(({ metadata }) => metadata.name);
   await store.cluster.kubectl(['delete', 'pod', '-n', store.namespace, ...names]);
-  await store.ready(REPLICAS, 180);
+  await store.ready(VOTERS, 180);
   await store.patch({ hibernated: true });
   await until('the store hibernates', 120, async () => (await store.get()).status?.phase === 'Hibernated');
   await store.patch({ hibernated: false });
