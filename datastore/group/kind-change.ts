@@ -57,6 +57,7 @@ export class KindChange {
     const { store, roster, wishes, clock } = this.#parts;
     const other = store.entries.isUsed ? 'continue' : 'stop';
     if (wishes.withoutQuorum !== other || clock.monotonicMs() < this.#retryMs) return false;
+    if (wishes.isFounding && roster.evictedQuorum.length > 0) return false;
     const isReady = (standing: Standing | null): boolean =>
       standing?.role === 'follower' &&
       standing.withoutQuorum === other &&
@@ -109,8 +110,10 @@ export class KindChange {
     const { wishes, roster, store } = this.#parts;
     if (!wishes.isFounding || heard.some(({ isQuorum }) => isQuorum)) return;
     const haveAllMet = roster.haveAllMet;
-    if (heard.some(({ isFounding, historyTerm }) => !isFounding && (historyTerm > 0 || haveAllMet)))
-      store.history.save({ isFounding: false });
+    // A member that still copies the store's data does not know yet which kind its group had.
+    const isMerging = ({ isFounding, historyTerm, role }: Heard): boolean =>
+      !isFounding && (historyTerm > 0 || (haveAllMet && role !== 'forming'));
+    if (heard.some(isMerging)) store.history.save({ isFounding: false });
   }
 
   #nextNumber(): number {
@@ -162,12 +165,17 @@ export class KindChange {
       return;
     }
     const proposer = heard.find(({ slot }) => slot === slotOfTerm(promise.number));
-    if (
-      proposer !== undefined &&
-      proposer.proposal?.id !== promise.id &&
-      proposer.generation < promise.number
-    )
-      this.#save(() => history.save({ promise: null }));
+    const isWithdrawn =
+      proposer !== undefined && proposer.proposal?.id !== promise.id && proposer.generation < promise.number;
+    // Members that have voted in a later term never promise, so the proposal cannot succeed any more.
+    const isOutvoted = heard.some(
+      (other) =>
+        other.isQuorum &&
+        other.role === 'primary' &&
+        other.generation === this.generation &&
+        other.term > term,
+    );
+    if (isWithdrawn || isOutvoted) this.#save(() => history.save({ promise: null }));
   }
 
   #save(write: () => void): void {

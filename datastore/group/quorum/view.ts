@@ -1,8 +1,7 @@
 /** What a member concludes about its quorum from its own entries and from what the others have said. */
-import { compareEntries, type Discard, type Voter } from '../../store/group-port.ts';
+import { compareEntries, type Voter } from '../../store/group-port.ts';
 import type { Standing } from '../messages.ts';
 import type { GroupParts } from '../parts.ts';
-import { slotOfTerm } from '../terms.ts';
 import { isQuorum, isVoter } from './voters.ts';
 
 export class QuorumView {
@@ -46,33 +45,13 @@ export class QuorumView {
     return store.members.isListed(other.slot) && disk === other.disk ? voters : [this.self];
   }
 
-  /**
-   * How this replica must discard the entries after an index (quorum rule 7).
-   * @param term that of the primary which lacks them
-   * @returns `mayImprove`: if the replica waits for the members in reach, it can probably keep its log
-   */
-  discardAfter(after: number, term: number): { readonly discard: Discard; readonly mayImprove: boolean } {
-    const { store, roster } = this.#parts;
-    const { generation } = store.history.state!;
-    const hasLed = store.entries.termEnds.some(
-      (end) => end.index > after && slotOfTerm(end.term) === this.self.slot,
-    );
-    const hasPassed = (standing: Standing | null): boolean =>
-      standing !== null &&
-      standing.generation === generation &&
-      Math.min(standing.vote, standing.entry.term) >= term;
-    const behind = hasLed ? roster.fellows.filter(({ standing }) => !hasPassed(standing)) : [];
-    const mayImprove = behind.length > 0 && behind.every(({ isInReach }) => isInReach);
-    return { discard: { after, startsNewLog: behind.length > 0 }, mayImprove };
-  }
-
   /** Why this replica must not override its quorum; null if it may. */
   get overrideRefusal(): string | null {
     const { store, roster } = this.#parts;
     const { generation = 0 } = store.history.state!;
     if (roster.inReach.some(({ standing }) => standing === null))
       return 'this replica has not heard all members since its start; try again in a few seconds';
-    if (store.entries.isUsed && this.reachesQuorum)
+    if (store.entries.isUsed && isQuorum(this.electorate, this.#electors))
       return 'this replica reaches a quorum, so the group goes on by itself';
     const newer = roster.heard.filter(
       (other) => (other.generation - generation || compareEntries(other.entry, store.entries.last)) > 0,
@@ -93,5 +72,13 @@ export class QuorumView {
     if (heard.some((other) => other.generation > generation)) return 'merge';
     const isKnown = unmet.length === 0 && heard.length >= fellows.length;
     return isKnown && heard.every((other) => other.generation !== generation) ? 'merge' : null;
+  }
+
+  /** The members in reach, without those that wait for the outcome of a proposal whose author is away. */
+  get #electors(): Voter[] {
+    const { peers } = this;
+    const promised = this.#parts.store.history.state?.promise?.id ?? 0;
+    const isOpen = (id: number): boolean => id === 0 || peers.some(({ proposal }) => proposal?.id === id);
+    return [{ ...this.self, promised }, ...peers].filter((member) => isOpen(member.promised));
   }
 }
