@@ -43,7 +43,7 @@ describe('a group with only writeAcks', () => {
     expect(told({ ...spec, extraArgs: ['--without-quorum=stop'] }, bare)).toBe(''));
 });
 
-test('removing withoutQuorum changes nothing in a quorum group, and cancels a change that has not happened', () => {
+test('removing withoutQuorum changes nothing in a quorum group, and cancels a pending change', () => {
   expect(told({}, { withoutQuorum: 'stop' }, 'Quorum')).toBe('stop');
   expect(told({}, { withoutQuorum: 'stop' }, 'Merging')).toBe('');
 });

@@ -75,7 +75,8 @@ export const specSchema = object(
          through the Service NAME-client, and added replicas take over reads and watches. Set it if the
          replicas are at one site, because each write waits for a second replica. In a federation, each
          EdgeStore needs another name. It can be added, but not changed, and removed only from a merging group.
-         If unset, each replica has its own revisions, and compare-and-swap, locks and elections need the Service NAME-primary.`,
+         If unset, each replica has its own revisions, and compare-and-swap, locks and elections need the
+         Service NAME-primary.`,
         {
           pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$',
           maxLength: 63,

@@ -75,7 +75,7 @@ export async function restartAll(
   await store.settled(180);
 }
 
-/** Takes the volumes of two replicas away, and lets the third go on with `kubectl edgestore group continue`. */
+/** Deletes the volumes of two replicas, and lets the third go on with `kubectl edgestore group continue`. */
 export async function loseMostVolumes(store: DeployedStore): Promise<void> {
   const { cluster, namespace, name } = store;
   const override = (...flags: string[]) =>
