@@ -1,13 +1,18 @@
 /** Everything that makes an EdgeStore Degraded. */
 import { primaryServiceName } from '../desired/names.ts';
+import { electedPrimary } from '../replica/group.ts';
 import type { ReplicaReport } from '../replica/replica-api.ts';
 import { isGroup, type EdgeStore } from '../resource/edgestore.ts';
 import type { EdgeStoreReplicaStatus, ReplicaStateName } from '../resource/status.ts';
 import type { Problem } from '../scale/plan.ts';
 import type { StatusInput } from './input.ts';
+import { imageTooOld, noQuorum } from './quorum.ts';
 
 /** Alarms about a peer port without TLS, which `tls.peer.source: None` accepts. */
 const PEER_PORT_ALARMS: ReadonlySet<string> = new Set(['insecurePeerPort', 'unprovenPeer']);
+
+/** Alarms with which a replica rejects requests. */
+const REJECTING_ALARMS: ReadonlySet<string> = new Set(['NOSPACE', 'CORRUPT']);
 
 function splitProblems(reports: readonly ReplicaReport[]): Problem[] {
   const parts = reports.flatMap(({ group }) =>
@@ -55,6 +60,7 @@ export function reportedProblems(
       ? [
           {
             reason: 'LostCompareAndSwap',
+            isAdvisory: true,
             message:
               'conditional writes to the same version of a key have succeeded at two replicas, and ' +
               'one is lost (`edgestore conflicts` lists it). ' +
@@ -69,10 +75,10 @@ export function reportedProblems(
 }
 
 function podProblems({ pods, drain }: StatusInput): Problem[] {
-  return pods.flatMap(({ name, ordinal, problem }) =>
+  return pods.flatMap(({ name, ordinal, ready, problem }) =>
     problem === null || ordinal === drain?.ordinal
       ? []
-      : [{ reason: problem.reason, message: `${name}: ${problem.message}` }],
+      : [{ reason: problem.reason, message: `${name}: ${problem.message}`, isAdvisory: ready }],
   );
 }
 
@@ -115,6 +121,21 @@ function notReady({ pods, updating }: StatusInput, replicas: readonly EdgeStoreR
       ];
 }
 
+/** While replicas start for the first time or wake up, some of them are there before the others. */
+function quorumProblems(input: StatusInput, replicas: readonly EdgeStoreReplicaStatus[]): Problem[] {
+  const isStarting = replicas.every(({ state }) => state === 'Starting');
+  return [isStarting ? null : noQuorum(input), imageTooOld(input)].filter((problem) => problem !== null);
+}
+
+/** Whether a replica's problem needs no person: it passes by itself, or the operator has a better view. */
+function isExpected({ updating, reports }: StatusInput, problem: string): boolean {
+  if (problem.startsWith('the members of group ')) return updating;
+  // Each member says so at its start, until it has reached the others.
+  if (problem.startsWith('a new quorum group needs'))
+    return electedPrimary([...reports.values()]) !== undefined;
+  return problem.startsWith('no quorum:');
+}
+
 /** The most important problem first. */
 export function allProblems(
   input: StatusInput,
@@ -127,10 +148,16 @@ export function allProblems(
   const alarms = [...reports.values()].flatMap((report) =>
     report.alarms
       .filter((alarm) => tls.peer.source !== 'None' || !PEER_PORT_ALARMS.has(alarm))
+      .filter((alarm) => alarm !== 'groupSettings' || !input.updating)
       .map((alarm) => `${alarm} on ${report.name}`),
   );
+  const isRejecting = [...reports.values()].some((report) =>
+    report.alarms.some((alarm) => REJECTING_ALARMS.has(alarm)),
+  );
   const tasks = [...reports.values()].flatMap((report) =>
-    (report.problems ?? []).map((problem) => `${report.name}: ${problem}`),
+    (report.problems ?? [])
+      .filter((problem) => !isExpected(input, problem))
+      .map((problem) => `${report.name}: ${problem}`),
   );
   const { backup, bootstrap } = store.status ?? {};
   return [
@@ -138,6 +165,7 @@ export function allProblems(
     ...(bootstrap?.phase === 'Failing'
       ? [{ reason: 'BootstrapFailing', message: `cannot load the initial data: ${bootstrap.message}` }]
       : []),
+    ...quorumProblems(input, replicas),
     ...podProblems(input),
     ...memberProblems(replicas),
     ...notReady(input, replicas),
@@ -151,8 +179,14 @@ export function allProblems(
           },
         ]),
     ...(input.probe.result === 'failed' ? [{ reason: 'ProbeFailed', message: input.probe.message }] : []),
-    ...(alarms.length === 0 ? [] : [{ reason: 'AlarmRaised', message: `alarm ${alarms.join(', ')}` }]),
-    ...(tasks.length === 0 ? [] : [{ reason: 'ActionRequired', message: tasks.join('; ') }]),
-    ...(backup?.problem === undefined ? [] : [{ reason: 'BackupFailed', message: backup.problem }]),
+    ...(alarms.length === 0
+      ? []
+      : [{ reason: 'AlarmRaised', message: `alarm ${alarms.join(', ')}`, isAdvisory: !isRejecting }]),
+    ...(tasks.length === 0
+      ? []
+      : [{ reason: 'ActionRequired', message: tasks.join('; '), isAdvisory: true }]),
+    ...(backup?.problem === undefined
+      ? []
+      : [{ reason: 'BackupFailed', message: backup.problem, isAdvisory: true }]),
   ];
 }
