@@ -1,7 +1,7 @@
 /**
  * Clients of etcd use any of three members, while the leader is stopped, killed and paused.
  *
- *   node e2e/group/clients.ts [--store group|etcd|ungrouped] [--only REGEXP]
+ *   node e2e/group/clients.ts [--store group|quorum|etcd|ungrouped] [--only REGEXP]
  */
 import assert from 'node:assert/strict';
 import { on } from 'node:events';
@@ -106,4 +106,18 @@ if (values.store === 'group')
     await Promise.all(trio.others(last).map((member) => member.kill()));
     await until('it takes a write', 30, () => trio.at(last).put('alone', 'yes'));
     assert.equal((await trio.at(last).range('alone', '')).kvs[0]?.value.toString(), 'yes');
+  });
+
+if (values.store === 'quorum' || values.store === 'etcd')
+  await step('the last member answers only serializable reads, until a second one is back', async () => {
+    const last = await trio.leader();
+    const etcdctl = (...words: string[]): Promise<string> =>
+      output(tool('etcdctl'), ['--endpoints', last.endpoint, ...words]);
+    await etcdctl('put', 'alone', 'no');
+    await Promise.all(trio.others(last).map((member) => member.kill()));
+    await assert.rejects(etcdctl('put', 'alone', 'yes'));
+    await assert.rejects(etcdctl('get', 'alone'));
+    assert.equal(await etcdctl('get', '--consistency=s', 'alone'), 'alone\nno\n');
+    await trio.others(last)[0]!.start();
+    await until('it takes a write', 30, () => etcdctl('put', 'alone', 'no more'));
   });

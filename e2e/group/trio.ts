@@ -5,13 +5,24 @@ import { Rpc } from '../robustness/shared/rpc.ts';
 import { edgestoreCluster } from '../support/edgestore.ts';
 import { etcdCluster } from '../support/etcd.ts';
 import { fetch } from '../support/fetch.ts';
+import type { Hosts } from '../support/hosts.ts';
 import type { Cluster, EtcdLike } from '../support/member.ts';
 import { hasFailed } from '../support/steps.ts';
 import type { TempDir } from '../support/temp.ts';
 import { until } from '../support/until.ts';
 
-/** `--store etcd` shows that a test asks no more than etcd gives, and `--store ungrouped` that it can fail. */
+/**
+ * `group` is a merging group. `--store etcd` shows that a test asks no more than etcd gives, and
+ * `--store ungrouped` that it can fail.
+ */
 export const storeOption = { store: { type: 'string', default: 'group' } } as const;
+
+const FLAGS: Readonly<Record<string, readonly string[]>> = {
+  quorum: ['--group=main', '--without-quorum=stop'],
+  group: ['--group=main'],
+  ungrouped: [],
+  etcd: [],
+};
 
 export const FAULTS = ['stopped', 'killed', 'paused'] as const;
 export type Fault = (typeof FAULTS)[number];
@@ -21,9 +32,10 @@ export class Trio implements AsyncDisposable {
   readonly members: readonly EtcdLike[];
   readonly #clients: ReadonlyMap<EtcdLike, Rpc>;
 
-  static async start(store: string, dir: TempDir): Promise<Trio> {
-    assert.match(store, /^(group|etcd|ungrouped)$/, '--store must be group, etcd or ungrouped');
-    const options = { dir, members: 3, flags: store === 'group' ? ['--group=main'] : [] };
+  static async start(store: string, dir: TempDir, hosts?: Hosts): Promise<Trio> {
+    const flags = FLAGS[store] ?? assert.fail(`--store must be one of ${Object.keys(FLAGS).join(', ')}`);
+    const apart = hosts && { hosts, flags: store === 'etcd' ? flags : [...flags, '--peer-insecure'] };
+    const options = { dir, members: 3, flags, ...apart };
     const trio = new Trio(await (store === 'etcd' ? etcdCluster : edgestoreCluster)(options));
     await trio.cluster.start();
     if (store !== 'ungrouped') await trio.leader();
@@ -61,6 +73,14 @@ export class Trio implements AsyncDisposable {
       },
       100,
     );
+  }
+
+  /** Waits until a member says that it has no leader. */
+  async leaderless({ name, endpoint }: EtcdLike): Promise<void> {
+    await until(`${name} has no leader`, 60, async () => {
+      const metrics = await (await fetch(`${endpoint}/metrics`)).text();
+      return /^etcd_server_has_leader 0$/m.test(metrics);
+    });
   }
 
   /** Takes a member away, does `work` once the others have a leader, and brings the member back. */

@@ -2,6 +2,7 @@
  * Servers with the etcd v3 API and etcd's flags. The same code starts etcd and EdgeStore, so a test can run
  * against either.
  */
+import type { Hosts } from './hosts.ts';
 import { Program, type Exit } from './process.ts';
 import { LOOPBACK, freePorts } from './ports.ts';
 import { TcpProxy } from './proxy.ts';
@@ -46,6 +47,8 @@ export interface ClusterOptions {
   readonly peerTls?: boolean;
   /** Paths of PEM files. With them, clients and peers need TLS and a certificate, as kubeadm sets it up. */
   readonly mutualTls?: { readonly ca: string; readonly cert: string; readonly key: string };
+  /** A network namespace for each member, by its number. By default, all are on the loopback interface. */
+  readonly hosts?: Hosts;
   /** Additional flags for every member. */
   readonly flags?: readonly string[];
   /** Additional flags for one member, by its number. */
@@ -136,30 +139,33 @@ export class Cluster implements AsyncDisposable {
         : await Promise.all(
             peerPorts.map((port) => TcpProxy.start(port, { delayMs: options.peerDelayMs ?? 0 })),
           );
-    const url = (port: number | undefined): string =>
-      `${options.mutualTls ? 'https' : 'http'}://${LOOPBACK}:${port}`;
-    const peerUrl = (port: number | undefined): string =>
-      options.peerTls ? `https://${LOOPBACK}:${port}` : url(port);
-    const advertised = peerPorts.map((port, i) => peerUrl(proxies[i]?.port ?? port));
+    const { hosts } = options;
+    const addressOf = (member: number): string => hosts?.address(member) ?? LOOPBACK;
+    const url = (member: number, port: number | undefined): string =>
+      `${options.mutualTls ? 'https' : 'http'}://${addressOf(member)}:${port}`;
+    const peerUrl = (member: number, port: number | undefined): string =>
+      options.peerTls ? `https://${addressOf(member)}:${port}` : url(member, port);
+    const advertised = peerPorts.map((port, i) => peerUrl(i, proxies[i]?.port ?? port));
     const initialCluster = advertised.map((address, i) => `n${i}=${address}`).join(',');
     const members = clientPorts.map((port, i) => {
       const name = `n${i}`;
       const dataDir = options.dir.join(`${launcher.kind}-${name}.data`);
       const program = new Program({
         name: `${launcher.kind} ${name}`,
-        command: launcher.command,
+        command: hosts === undefined ? launcher.command : 'ip',
         args: [
+          ...(hosts === undefined ? [] : [...hosts.exec(i), launcher.command]),
           ...launcher.args,
           '--name',
           name,
           '--data-dir',
           dataDir,
           '--listen-client-urls',
-          url(port),
+          url(i, port),
           '--advertise-client-urls',
-          url(port),
+          url(i, port),
           '--listen-peer-urls',
-          peerUrl(peerPorts[i]),
+          peerUrl(i, peerPorts[i]),
           '--initial-advertise-peer-urls',
           advertised[i] ?? '',
           '--initial-cluster',
@@ -176,7 +182,7 @@ export class Cluster implements AsyncDisposable {
         logFile: options.dir.join(`${launcher.kind}-${name}.log`),
         ...(launcher.env === undefined ? {} : { env: launcher.env }),
       });
-      return new Member(name, url(port), dataDir, program, options.readyTimeoutMs ?? 60_000);
+      return new Member(name, url(i, port), dataDir, program, options.readyTimeoutMs ?? 60_000);
     });
     return new Cluster(launcher.kind, members, proxies, peerPorts);
   }
