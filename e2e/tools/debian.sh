@@ -9,6 +9,7 @@
 #   monitoring   prometheus: scrapes a running server, with the rules of this project
 #   images       pdftoppm: pages of reports as pictures
 #   systemd      systemd-analyze: checks the units of a site
+#   patroni      Patroni with its client for etcd, and PostgreSQL
 #   python       Python with venv: client libraries and their tests
 #   tunnels      socat, ip, openssl: hosts whose packets go through a test
 set -euo pipefail
@@ -18,6 +19,7 @@ declare -A packages=(
   [busybox]="busybox-static"
   [containers]="containerd runc containernetworking-plugins iptables conntrack socat ethtool"
   [monitoring]="prometheus"
+  [patroni]="patroni python3-etcd postgresql"
   [python]="python3-venv"
   [systemd]="systemd"
   [images]="poppler-utils"
