@@ -18,6 +18,7 @@ export type Expectations = Record<string, Expectation>;
 export interface ExpectedFile {
   readonly etcd?: Expectations;
   readonly edgestore?: Expectations;
+  readonly quorum?: Expectations;
   readonly group?: Expectations;
 }
 
@@ -32,10 +33,10 @@ export function readExpected(tests: TestPackage): ExpectedFile {
   return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as ExpectedFile) : {};
 }
 
-/** The reasons for a failure of independent replicas that do not excuse a group. */
+/** The reasons for a failure of independent replicas that do not excuse a merging group. */
 export const MET_BY_GROUPS = /there is no leader|the same leader|equal revisions and hashes/;
 
-/** Unless it has a result of its own, a group must pass what independent replicas do, and what needs a leader. */
+/** Unless it has a result of its own, a merging group must pass what independent replicas do, and what needs a leader. */
 export function expectationsOf(tests: TestPackage, target: TargetName): Expectations {
   const file = readExpected(tests);
   if (target !== 'group') return file[target] ?? {};

@@ -1,7 +1,7 @@
 /**
  * Runs etcd's own black-box suite with EdgeStore, or with etcd itself.
  *
- *   node e2e/compatibility/common/main.ts [--package common|e2e] [--target edgestore|group|etcd] [--run REGEXP]
+ *   node e2e/compatibility/common/main.ts [--package common|e2e] [--target edgestore|quorum|group|etcd] [--run REGEXP]
  *       [--tls] [--retries N] [--timeout S] [--logs DIRECTORY] [--update] [--report | --report-only]
  *
  * --update writes the results to expected.json, and --report generates docs/etcd-suite.md from it. The exit
@@ -18,7 +18,7 @@ import { packages } from './packages.ts';
 import type { TestResult } from './parse.ts';
 import { suitePage } from './report.ts';
 import { runSuite } from './suite.ts';
-import { makeTarget } from './target.ts';
+import { makeTarget, TARGETS } from './target.ts';
 
 const { values: options } = parseArgs({
   options: {
@@ -38,7 +38,7 @@ const { values: options } = parseArgs({
 
 function usage(): void {
   console.log(
-    'main.ts [--target edgestore|group|etcd] [--run REGEXP] [--tls] [--retries N] [--timeout S]\n' +
+    'main.ts [--target edgestore|quorum|group|etcd] [--run REGEXP] [--tls] [--retries N] [--timeout S]\n' +
       '        [--package common|e2e] [--logs DIRECTORY] [--update] [--report | --report-only]',
   );
 }
@@ -71,9 +71,9 @@ async function reportSteps(results: readonly TestResult[], expected: Expectation
 }
 
 async function main(): Promise<number> {
-  const target = options.target;
-  if (target !== 'etcd' && target !== 'edgestore' && target !== 'group')
-    throw new Error(`--target must be etcd, edgestore or group, not ${target}`);
+  const target = TARGETS.find((name) => name === options.target);
+  if (target === undefined)
+    throw new Error(`--target must be one of ${TARGETS.join(', ')}, not ${options.target}`);
   const tests = packages.find(({ name }) => name === options.package);
   if (tests === undefined) throw new Error(`--package must be common or e2e, not ${options.package}`);
   if (options.logs !== undefined) mkdirSync(options.logs, { recursive: true });
@@ -83,7 +83,8 @@ async function main(): Promise<number> {
     ...(options.run === undefined ? {} : { tests: new RegExp(options.run) }),
     package: tests,
     logDir: options.logs,
-    tls: options.tls || tests.name === 'e2e',
+    // The cases with three members are among those with TLS.
+    tls: options.tls || tests.name === 'e2e' || target === 'quorum',
     retries: Number(options.retries),
     mayFail: (name) => before[name]?.expect === 'fail',
     testTimeoutSeconds: Number(options.timeout),

@@ -1,13 +1,16 @@
 /** The packages of go.etcd.io/etcd/tests/v3 that start `etcd` as a program, and so can test another one. */
+import type { TargetName } from './target.ts';
 
 export interface TestPackage {
   readonly name: 'common' | 'e2e';
   /** In e2e/tools/tools.tsv. */
   readonly binary: string;
   readonly expectedFile: string;
-  /** Tests that cannot say anything about EdgeStore, and why. Most would only end at their time limit. */
-  readonly notRun: readonly (readonly [tests: RegExp, reason: string])[];
-  readonly notRunOnGroups?: TestPackage['notRun'];
+  /**
+   * Tests that cannot say anything about EdgeStore, or about `only` some targets, and why. Most would only end
+   * at their time limit.
+   */
+  readonly notRun: readonly (readonly [tests: RegExp, reason: string, only?: readonly TargetName[]])[];
 }
 
 export const packages: readonly TestPackage[] = [
@@ -15,11 +18,11 @@ export const packages: readonly TestPackage[] = [
     name: 'common',
     binary: 'etcd-suite.test',
     expectedFile: 'expected.json',
-    notRun: [],
-    notRunOnGroups: [
+    notRun: [
       [
         /^TestVerifyHashKVAfter(Compact$|TwoCompacts)/,
         'it asks for a hash at each number between two revisions, and those of a group grow by 512',
+        ['group'],
       ],
     ],
   },
@@ -29,11 +32,17 @@ export const packages: readonly TestPackage[] = [
     expectedFile: 'expected-e2e.json',
     notRun: [
       [/^TestDowngrade/, 'Downgrade: it changes the storage version of etcd'],
-      [/MoveLeaderScenarios|GracefulShutdown/, 'MoveLeader: there is no leader'],
+      [/MoveLeaderScenarios|GracefulShutdown/, 'MoveLeader: there is no leader', ['edgestore']],
       [/DefragOffline|BootstrapDefrag/, 'offline defragmentation: there is no bbolt file'],
       [
         /Learner|MemberPromote|ConsistentMemberList|ForceNewCluster|Reproduce20340/,
         'consensus: it adds a learner of Raft, which becomes a normal member',
+        ['edgestore', 'group'],
+      ],
+      [
+        /AddAsLearnerWithOneMemberDown/,
+        'it expects that no member can be added while one of three is down, but a majority can add one; ' +
+          'the new member also has an address outside of the machine, to which replicas would connect',
       ],
       [
         /MixVersions|ReleaseUpgrade|ClusterUpgrade/,
@@ -56,7 +65,7 @@ export const packages: readonly TestPackage[] = [
       [
         /V2DeprecationSnapshotMatches/,
         "it compares the v2 store in Raft's snapshot files with that of etcd 3.6, " +
-          'and there is neither a v2 store nor Raft',
+          'and there is no v2 store',
       ],
       [
         /V2DeprecationSnapshotRecover/,

@@ -1,38 +1,34 @@
 /** Writes docs/etcd-suite.md: the counts of etcd's own test suite, and the reasons of all failures. */
 import { exceptionsByReason } from './exceptions.ts';
-import { readExpected } from './expected.ts';
+import { readExpected, type Expectations } from './expected.ts';
 import { packages, type TestPackage } from './packages.ts';
 import type { GoTestStatus } from './parse.ts';
 
-const TITLES = { etcd: 'etcd', edgestore: 'EdgeStore' };
-
-/** Reasons that concern consensus, or an operation that exists only for etcd's Raft and bbolt. */
-const BY_DESIGN = /^(consensus|MoveLeader|Downgrade|offline defragmentation): /;
+const TITLES = { etcd: 'etcd', quorum: 'quorum group', edgestore: 'replicas without a group' };
 
 /** The page is generated from the expected results only. */
 export function suitePage(): string {
-  const groups = [...exceptionsByReason(packages.map(readExpected))].sort(([a], [b]) => (a < b ? -1 : 1));
-  const list = (byDesign: boolean): string =>
-    groups
-      .filter(([reason]) => BY_DESIGN.test(reason) === byDesign)
-      .map(([reason, tests]) => `- ${[...tests].join(', ')}: ${reason.replace('consensus: ', '')}.`)
-      .join('\n');
+  const quorum = exceptionsByReason(packages.map(readExpected), 'quorum');
+  const ungrouped = exceptionsByReason(packages.map(readExpected), 'edgestore');
   return `# etcd's own black-box suite
 
 The etcd project tests its releases with the packages \`common\` and \`e2e\` of \`go.etcd.io/etcd/tests/v3\`
-(3.7.3). These commands run them against EdgeStore. With \`--report\`, they write this page.
+(3.7.3). These commands run them with each cluster as a [quorum group](groups.md), even a cluster of one.
+With \`--update --report\`, they write this page.
 
     npm run e2e:setup -- etcd etcd-suite etcd-e2e
-    node e2e/compatibility/common/main.ts     (--target etcd: etcd itself; --tls: all cases with TLS)
-    node e2e/compatibility/common/main.ts --package e2e
+    node e2e/compatibility/common/main.ts --target quorum
+    node e2e/compatibility/common/main.ts --target quorum --package e2e
 
-| package | server | pass | fail | not run | skipped by the suite |
-| --- | --- | --: | --: | --: | --: |
+With \`--target edgestore\` the replicas have no group, and \`--target etcd\` tests etcd itself.
+
+| package | server | pass | fail | left out | skipped by the suite | not yet run |
+| --- | --- | --: | --: | --: | --: | --: |
 ${packages.flatMap(countRows).join('\n')}
 
-The counts of \`common\` for EdgeStore lack most cases with TLS between members. Tests that are not run
-cannot pass, and most would only end at their time limit. The result of every case is in
-[e2e/compatibility/common](../e2e/compatibility/common/).
+A test is left out if it cannot pass; most of those would only end at their time limit. The result of every
+case is in [e2e/compatibility/common](../e2e/compatibility/common/). etcd's robustness tests are
+[a suite of their own](testing.md#groups-beside-etcd).
 
 The tests start a script named \`etcd\`, which runs \`edgestore serve\`. Like a user, it first converts a
 directory that \`etcdutl snapshot restore\` has made, with \`--bump-revision 0\`. \`etcd grpc-proxy\` and
@@ -40,26 +36,51 @@ directory that \`etcdutl snapshot restore\` has made, with \`--bump-revision 0\`
 proxy, so they say nothing about EdgeStore. For TestGrpcProxyAutoSync, the members get
 \`--client-discovery=all\`.
 
-The results on this page are those of replicas without a group. With \`--target group\`, each cluster is a
-[group](groups.md), and the tests that need a leader, or equal revisions and hashes, are required to pass too.
-Two of them are left out there, because they would ask for a hash at tens of thousands of revision numbers.
+## Quorum groups
 
-## Tests of Raft and bbolt
+${packages.flatMap(coverage).join('')}In each of the following tests, at least one case fails or is left out.
 
-EdgeStore has neither. In each test of this list and the next, at least one case fails or is not run.
+${list(quorum)}
 
-${list(true)}
+## Replicas without a group
 
-## Other tests that do not pass
+Their counts of \`common\` lack most cases with three members, which \`--tls\` adds. In each of the following
+tests, at least one case fails or is left out.
 
-${list(false)}
+${list(ungrouped)}
+
+## Merging groups
+
+With \`--target group\`, each cluster is a merging group. It must pass the tests that replicas without a group
+pass, and those that need a leader, or equal revisions and hashes. Two of those are left out, because they
+would ask for a hash at tens of thousands of revision numbers. This page has no counts for merging groups.
 `;
+}
+
+function list(exceptions: ReadonlyMap<string, ReadonlySet<string>>): string {
+  return [...exceptions]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([reason, tests]) => `- ${[...tests].join(', ')}: ${reason.replace('consensus: ', '')}.`)
+    .join('\n');
+}
+
+const testsOf = (results: Expectations = {}): string[] =>
+  Object.keys(results).filter((name) => !name.includes('/'));
+
+/** Names the tests that have passed on a quorum group, unless all of the package have a result. */
+function coverage(tests: TestPackage): string[] {
+  const { quorum = {}, edgestore } = readExpected(tests);
+  if (testsOf(edgestore).every((name) => name in quorum)) return [];
+  const passed = testsOf(quorum).filter((name) => quorum[name]?.expect === 'pass');
+  return [
+    `Only a part of \`${tests.name}\` has run on quorum groups. These tests pass: ${passed.join(', ')}.\n\n`,
+  ];
 }
 
 /** A row for each server that the package has results of. It counts tests, not their cases. */
 function countRows(tests: TestPackage): string[] {
   const expected = readExpected(tests);
-  return (['etcd', 'edgestore'] as const).flatMap((target) => {
+  return (['etcd', 'quorum', 'edgestore'] as const).flatMap((target) => {
     const results = expected[target];
     if (results === undefined) return [];
     const names = Object.keys(results);
@@ -70,11 +91,12 @@ function countRows(tests: TestPackage): string[] {
       const skipped = cases.length > 0 && cases.every((one) => results[one]?.expect === 'skip');
       return skipped ? 'skip' : results[name]?.expect;
     };
-    const statuses = names.filter((name) => !name.includes('/')).map(statusOf);
+    const statuses = testsOf(results).map(statusOf);
     const counts = ['pass', 'fail', 'not run', 'skip'].map(
       (status) => statuses.filter((one) => one === status).length,
     );
-    return [`| ${[tests.name, TITLES[target], ...counts].join(' | ')} |`];
+    const notYetRun = testsOf(expected.edgestore).filter((name) => !(name in results)).length;
+    return [`| ${[tests.name, TITLES[target], ...counts, notYetRun].join(' | ')} |`];
   });
 }
 

@@ -8,7 +8,6 @@ import { LOOPBACK } from '../../support/ports.ts';
 import { run } from '../../support/process.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
-import { MET_BY_GROUPS } from './expected.ts';
 import type { TestPackage } from './packages.ts';
 import { parseGoTest, type TestResult } from './parse.ts';
 import type { SuiteTarget } from './target.ts';
@@ -108,16 +107,10 @@ async function runTest(
   test: string,
   options: SuiteOptions,
 ): Promise<TestResult[]> {
-  const { notRun, notRunOnGroups = [] } = options.package;
-  const reason = [...notRun, ...(target.name === 'group' ? notRunOnGroups : [])].find(([tests]) =>
-    tests.test(test),
+  const reason = options.package.notRun.find(
+    ([tests, , only]) => target.name !== 'etcd' && tests.test(test) && (only?.includes(target.name) ?? true),
   )?.[1];
-  if (
-    reason !== undefined &&
-    target.name !== 'etcd' &&
-    !(target.name === 'group' && MET_BY_GROUPS.test(reason))
-  )
-    return [{ name: test, status: 'skip', seconds: 0, reason: `not run: ${reason}` }];
+  if (reason !== undefined) return [{ name: test, status: 'skip', seconds: 0, reason: `not run: ${reason}` }];
   const pattern = options.tls ? `^${test}$` : `^${test}$/^(NoTLS|.*[^S])$`;
   const timeoutSeconds = options.mayFail(test)
     ? Math.min(MAY_FAIL_TIMEOUT_SECONDS, options.testTimeoutSeconds)

@@ -9,8 +9,9 @@ import type { Launcher } from '../../support/member.ts';
 import type { TempDir } from '../../support/temp.ts';
 import { tool } from '../../tools/tools.ts';
 
-/** `group`: EdgeStore, with the members of each cluster in one group. */
-export type TargetName = 'etcd' | 'edgestore' | 'group';
+/** `quorum` and `group` are EdgeStore with each cluster as a quorum group, or as a merging group. */
+export const TARGETS = ['edgestore', 'quorum', 'group', 'etcd'] as const;
+export type TargetName = (typeof TARGETS)[number];
 
 /** A tested program, with a wrapper so that the suite can start it as `etcd`. */
 export interface SuiteTarget {
@@ -43,10 +44,12 @@ fi
 `;
 }
 
-/** Tests of one member expect revisions to count by 1, so it gets a group only where others join later. */
+/** Tests of one member expect revisions to count by 1, so it gets a merging group only where others join later. */
 const GROUP_STEP = `for arg; do case "$arg" in --initial-cluster=*,* | [!-]*=*://*,*) export EDGESTORE_GROUP=main ;; esac; done
 case "$*" in *--name=TestAuthCluster* | *--name=TestRuntimeReconfig*) export EDGESTORE_GROUP=main ;; esac
 `;
+
+const QUORUM_STEP = 'export EDGESTORE_GROUP=main EDGESTORE_WITHOUT_QUORUM=stop\n';
 
 /** Writes the wrapper. With `exec`, the PID is the one that the suite knows. */
 export function makeTarget(name: TargetName, dir: TempDir): SuiteTarget {
@@ -54,7 +57,10 @@ export function makeTarget(name: TargetName, dir: TempDir): SuiteTarget {
   const binDir = dir.mkdir(`bin-${name}`);
   const pidFile = `${binDir}/pids`;
   const command = [launcher.command, ...launcher.args].map(quote).join(' ');
-  const steps = name === 'etcd' ? '' : stepsOfAUser(launcher) + (name === 'group' ? GROUP_STEP : '');
+  const steps =
+    name === 'etcd'
+      ? ''
+      : stepsOfAUser(launcher) + { edgestore: '', quorum: QUORUM_STEP, group: GROUP_STEP }[name];
   writeFileSync(`${binDir}/etcd`, `#!/bin/sh\necho $$ >>${quote(pidFile)}\n${steps}exec ${command} "$@"\n`);
   chmodSync(`${binDir}/etcd`, 0o755);
   for (const binary of ['etcdctl', 'etcdutl']) symlinkSync(tool(binary), `${binDir}/${binary}`);
