@@ -147,7 +147,10 @@ export const FAULTS = {
 
   async moveLeader(world) {
     const primary = world.primary()!;
-    const targetID = mateOf(world, primary).parts!.store.self.id;
+    // As in etcd, a learner is refused as the successor.
+    const { voters } = primary.parts!.replication.group!.status;
+    const successors = world.at(HOME).filter((m) => m !== primary && (voters?.includes(m.name) ?? true));
+    const targetID = world.random.pick(successors).parts!.store.self.id;
     await new Client(world, HOME, 'move').call('moveLeader', { targetID }, primary);
   },
 
