@@ -71,7 +71,7 @@ const testsOf = (results: Expectations = {}): string[] =>
 function coverage(tests: TestPackage): string[] {
   const { quorum = {}, edgestore } = readExpected(tests);
   if (testsOf(edgestore).every((name) => name in quorum)) return [];
-  const passed = testsOf(quorum).filter((name) => quorum[name]?.expect === 'pass');
+  const passed = testsOf(quorum).filter((name) => statusOf(quorum, name) === 'pass');
   return [
     `Only a part of \`${tests.name}\` has run on quorum groups. These tests pass: ${passed.join(', ')}.\n\n`,
   ];
@@ -83,21 +83,21 @@ function countRows(tests: TestPackage): string[] {
   return (['etcd', 'quorum', 'edgestore'] as const).flatMap((target) => {
     const results = expected[target];
     if (results === undefined) return [];
-    const names = Object.keys(results);
-    const statusOf = (name: string): GoTestStatus | 'not run' | undefined => {
-      if (results[name]?.reason?.startsWith('not run: ') === true) return 'not run';
-      // Go says that a test has passed if all its cases were skipped.
-      const cases = leaves(names.filter((other) => other.startsWith(`${name}/`)));
-      const skipped = cases.length > 0 && cases.every((one) => results[one]?.expect === 'skip');
-      return skipped ? 'skip' : results[name]?.expect;
-    };
-    const statuses = testsOf(results).map(statusOf);
+    const statuses = testsOf(results).map((name) => statusOf(results, name));
     const counts = ['pass', 'fail', 'not run', 'skip'].map(
       (status) => statuses.filter((one) => one === status).length,
     );
     const notYetRun = testsOf(expected.edgestore).filter((name) => !(name in results)).length;
     return [`| ${[tests.name, TITLES[target], ...counts, notYetRun].join(' | ')} |`];
   });
+}
+
+function statusOf(results: Expectations, name: string): GoTestStatus | 'not run' | undefined {
+  if (results[name]?.reason?.startsWith('not run: ') === true) return 'not run';
+  // Go says that a test has passed if all its cases were skipped.
+  const cases = leaves(Object.keys(results).filter((other) => other.startsWith(`${name}/`)));
+  const skipped = cases.length > 0 && cases.every((one) => results[one]?.expect === 'skip');
+  return skipped ? 'skip' : results[name]?.expect;
 }
 
 /** Tests without subtests. */
