@@ -46,6 +46,10 @@ spec:
           type: date
           jsonPath: .metadata.creationTimestamp
           description: Time since the EdgeStore was created
+        - name: Reason
+          type: string
+          jsonPath: .status.reason
+          description: Why the EdgeStore is degraded or not ready
         - name: Primary
           type: string
           jsonPath: .status.primary
@@ -75,6 +79,11 @@ spec:
           type: string
           jsonPath: .status.conditions[?(@.type=='OpenToAll')].status
           description: Whether any pod can read and delete all data
+          priority: 1
+        - name: Group kind
+          type: string
+          jsonPath: .status.groupKind
+          description: Whether the group needs a quorum
           priority: 1
       schema:
         openAPIV3Schema:
@@ -144,13 +153,31 @@ spec:
                   description: >-
                     Makes the replicas a group with this name. A group behaves like one etcd: clients may use any replica through the Service NAME-client, and
                     added replicas take over reads and watches. Set it if the replicas are at one site, because each write waits for a second replica. In a
-                    federation, each EdgeStore needs another name. It can be added and removed, but not changed. If unset, each replica has its own revisions,
-                    and compare-and-swap, locks and elections need the Service NAME-primary.
+                    federation, each EdgeStore needs another name. It can be added, but not changed, and removed only from a merging group. If unset, each
+                    replica has its own revisions, and compare-and-swap, locks and elections need the Service NAME-primary.
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                   maxLength: 63
                   x-kubernetes-validations:
                     - rule: self == oldSelf
                       message: 'group cannot be renamed: during the rolling update, there would be two groups'
+                withoutQuorum:
+                  type: string
+                  description: >-
+                    What the replicas of a group do when they reach no majority. stop makes a quorum group, which is as safe as etcd, and needs three replicas
+                    to survive the loss of one. continue makes a merging group, in which each part goes on alone, so that two clients can hold one lock. It can
+                    be changed while the group serves. If unset, a group keeps its kind and a new one merges, except that writeAcks above 1 makes a quorum group
+                    of a new group, and of one in which it is a majority of the replicas, or of autoscaling.maxReplicas.
+                  enum:
+                    - stop
+                    - continue
+                voters:
+                  type: integer
+                  description: >-
+                    How many replicas of a quorum group vote, at most. The others serve clients, but no write waits for them. Defaults to 5, or to 3 if
+                    autoscaling.minReplicas is below 5, but to at least twice writeAcks minus 1.
+                  format: int32
+                  minimum: 1
+                  maximum: 7
                 autoscaling:
                   type: object
                   description: >-
@@ -852,7 +879,7 @@ spec:
                   type: integer
                   description: >-
                     Seconds that a replica has to shut down before it is killed. It spends up to two thirds of them on sending its last writes to the other
-                    replicas. Defaults to 60.
+                    replicas. Its pod gets 3 s more, in which it leaves the Services. Defaults to 60.
                   default: 60
                   format: int32
                   minimum: 10
@@ -1302,6 +1329,20 @@ spec:
                   maxItems: 64
                   x-kubernetes-list-type: atomic
               x-kubernetes-validations:
+                - rule: '!has(self.withoutQuorum) || has(self.group)'
+                  message: 'withoutQuorum needs group: without it, each replica writes alone'
+                  fieldPath: .withoutQuorum
+                - rule: >-
+                    !has(self.withoutQuorum) || !has(self.extraArgs) || self.extraArgs.all(a, !a.startsWith('--without-quorum') &&
+                    !a.startsWith('--group-voters'))
+                  message: with withoutQuorum, extraArgs must have neither --without-quorum nor --group-voters
+                  fieldPath: .extraArgs
+                - rule: '!has(self.voters) || has(self.group)'
+                  message: 'voters needs group: without it, each replica writes alone'
+                  fieldPath: .voters
+                - rule: '!has(self.voters) || !has(self.extraArgs) || self.extraArgs.all(a, !a.startsWith(''--without-quorum'') && !a.startsWith(''--group-voters''))'
+                  message: with voters, extraArgs must have neither --without-quorum nor --group-voters
+                  fieldPath: .extraArgs
                 - rule: '!has(self.bootstrap) || has(oldSelf.bootstrap)'
                   message: 'bootstrap cannot be added after creation: data are only loaded into a new EdgeStore'
                   fieldPath: .bootstrap
@@ -1331,9 +1372,9 @@ spec:
               properties:
                 observedGeneration:
                   type: integer
-                  description: The metadata.generation that the operator last acted on.
+                  description: The metadata.generation that the operator last acted on; -1 until it has seen the resource.
                   format: int32
-                  minimum: 0
+                  minimum: -1
                   maximum: 2147483647
                 replicas:
                   type: integer
@@ -1383,6 +1424,10 @@ spec:
                     - Hibernated
                     - Refused
                     - Deleting
+                reason:
+                  type: string
+                  description: The reason of Degraded or, without that, why the EdgeStore is not ready. For `kubectl get`.
+                  maxLength: 1024
                 clusterId:
                   type: string
                   description: Cluster ID, in hexadecimal. Set once the first replica has created the cluster.
@@ -1399,6 +1444,21 @@ spec:
                   type: string
                   description: The name in spec.group, once the replicas have formed the group. From then on, clients may use any.
                   maxLength: 253
+                groupKind:
+                  type: string
+                  description: Whether the group stops without a quorum, or each part goes on and is merged later.
+                  enum:
+                    - Quorum
+                    - Merging
+                voters:
+                  type: array
+                  description: The replicas that vote in a quorum group.
+                  items:
+                    type: string
+                    description: Name of a pod.
+                    maxLength: 253
+                  maxItems: 256
+                  x-kubernetes-list-type: atomic
                 drain:
                   type: object
                   description: The replica that is being removed. After a restart, the operator continues the drain from this record.
@@ -1546,10 +1606,12 @@ spec:
                       type:
                         type: string
                         description: >-
-                          Type of the condition. Available: clients can read and write. Progressing: the operator is creating, scaling or updating replicas.
-                          Degraded: something needs attention; message says what. Synced: every replica has caught up with the others. Replicating: a test write
-                          at each replica was read at all others. ScaleInBlocked: a replica cannot be drained within spec.drainTimeout. WriteBound: most of the
-                          load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all data.
+                          Type of the condition. Ready: the EdgeStore matches its spec and, unless it is hibernated, serves clients. Reconciling: it is not
+                          ready yet. Stalled: it will not become ready without a person. Available: clients can read and write. Progressing: the operator is
+                          creating, scaling or updating replicas. Degraded: something needs attention; message says what. Synced: every replica has caught up
+                          with the others. Replicating: a test write at each replica was read at all others. ScaleInBlocked: a replica cannot be drained within
+                          spec.drainTimeout. WriteBound: most of the load is writes, so more replicas would not help. OpenToAll: any pod can read and delete all
+                          data. HasQuorum, only in a group: it is a quorum group, and most of its voters reach each other.
                         maxLength: 316
                       status:
                         type: string
@@ -1656,7 +1718,15 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name
+              default:
+                observedGeneration: -1
           x-kubernetes-validations:
+            - rule: >-
+                !has(oldSelf.status) || !has(oldSelf.status.groupKind) || oldSelf.status.groupKind != 'Quorum' || !has(oldSelf.spec.group) ||
+                has(self.spec.group)
+              message: >-
+                the replicas of a quorum group do not start without spec.group: first set spec.withoutQuorum to continue, and wait until status.groupKind is
+                Merging
             - rule: size(self.metadata.name) <= 44
               message: the name must have at most 44 characters
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')

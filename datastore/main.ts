@@ -34,6 +34,8 @@ async function run({ command, args: rest }: CommandLine): Promise<number> {
       return (await import('./cli/ui.ts')).ui(rest, process.env, print);
     case 'member':
       return (await import('./cli/member.ts')).member(rest, process.env, print);
+    case 'group':
+      return (await import('./cli/group.ts')).group(rest, process.env, print);
     case 'drain':
       return (await import('./cli/drain.ts')).drain(rest, process.env, print);
     case 'conflicts':
@@ -42,6 +44,8 @@ async function run({ command, args: rest }: CommandLine): Promise<number> {
       return (await import('./cli/check.ts')).check(rest, process.env, print);
     case 'import':
       return (await import('./cli/import.ts')).importKeys(rest, process.env, print);
+    case 'export':
+      return (await import('./cli/export.ts')).exportKeys(rest, process.env, print);
     case 'snapshot':
       return (await import('./cli/snapshot.ts')).snapshot(rest, process.env, print);
     case 'backup':

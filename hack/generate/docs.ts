@@ -4,7 +4,9 @@ import { checkUsage } from '../../datastore/cli/check.ts';
 import { conflictsUsage } from '../../datastore/cli/conflicts.ts';
 import { devUsage } from '../../datastore/cli/dev.ts';
 import { drainUsage } from '../../datastore/cli/drain.ts';
+import { exportUsage } from '../../datastore/cli/export.ts';
 import { fleetUsage } from '../../datastore/cli/fleet/flags.ts';
+import { groupUsage } from '../../datastore/cli/group.ts';
 import { importUsage } from '../../datastore/cli/import.ts';
 import { manifestUsage } from '../../datastore/cli/manifest.ts';
 import { memberUsage } from '../../datastore/cli/member.ts';
@@ -25,11 +27,13 @@ export const commandUsages = {
   ui: uiUsage,
   check: checkUsage,
   member: memberUsage,
+  group: groupUsage,
   drain: drainUsage,
   conflicts: conflictsUsage,
   snapshot: snapshotUsage,
   backup: backupUsage,
   import: importUsage,
+  export: exportUsage,
   site: siteUsage,
   fleet: fleetUsage,
   manifest: manifestUsage,

@@ -9,12 +9,14 @@ import type {
   V1Volume,
   V1VolumeMount,
 } from '@kubernetes/client-node';
+import { LINGER_S } from '../limits.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
 import { hashOf } from '../runtime/apply.ts';
 import type { Plain } from '../plain.ts';
 import { replicaArguments } from './arguments.ts';
 import { fleetParts } from './fleet.ts';
 import { mergeFields } from './pod-template.ts';
+import { quorumVariables, type LiveGroup } from './quorum.ts';
 import { kinds, owned, type DesiredObject } from './kinds.ts';
 import {
   ADMIN_PORT,
@@ -58,6 +60,8 @@ export interface StatefulSetInput {
   readonly keepsQuota: boolean;
   /** What the pods of the existing StatefulSet request, if there is one. */
   readonly liveMemoryRequest?: string | undefined;
+  /** Set if the replicas of the existing StatefulSet are a group. */
+  readonly liveGroup?: LiveGroup | undefined;
   /** Whether the platform chooses the user ID of each pod, as OpenShift does. */
   readonly arbitraryUserIds: boolean;
   /** Whether the addresses of the cluster are IPv6. */
@@ -142,6 +146,21 @@ function environment(store: EdgeStore, host: string): Plain<V1EnvVar>[] {
 const defaultMemoryRequest = ({ liveMemoryRequest }: PodTemplateInput): string =>
   liveMemoryRequest === '256Mi' ? liveMemoryRequest : '128Mi';
 
+/**
+ * How long a deleted pod waits before its replica is told to stop. Until all nodes know that the pod has left
+ * the Services, they send it new connections.
+ * @returns 0 if the apiserver would reject the hook together with `spec.podTemplate`
+ */
+function lingerSeconds({ spec }: EdgeStore): number {
+  // It may contain anything.
+  const { containers = [], terminationGracePeriodSeconds = Infinity } = (spec.podTemplate?.spec ??
+    {}) as Plain<V1PodSpec>;
+  const hasOwnHook = [containers]
+    .flat()
+    .some((each) => each?.name === CONTAINER && each.lifecycle?.preStop !== undefined);
+  return hasOwnHook || terminationGracePeriodSeconds <= LINGER_S ? 0 : LINGER_S;
+}
+
 function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
   const { store, image, imagePullPolicy, clusterDomain, token, keepsQuota, arbitraryUserIds } = input;
   const host = listenHost(store, input.ipv6);
@@ -151,6 +170,7 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
   } = store;
   const tls = tlsVolumes(store);
   const peers = peersConfigMapName(name);
+  const seconds = lingerSeconds(store);
   return {
     ...(spec.nodeSelector === undefined ? {} : { nodeSelector: spec.nodeSelector }),
     affinity: spec.affinity ?? preferDifferentNodes(name),
@@ -168,7 +188,7 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
     // Replicas do not use the apiserver. Service variables such as EDGESTORE_PORT could be taken for options.
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    terminationGracePeriodSeconds: spec.terminationGracePeriodSeconds,
+    terminationGracePeriodSeconds: spec.terminationGracePeriodSeconds + seconds,
     securityContext: {
       runAsNonRoot: true,
       ...(arbitraryUserIds ? {} : { runAsUser: USER, runAsGroup: USER, fsGroup: USER }),
@@ -180,12 +200,16 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
         name: CONTAINER,
         image,
         ...(imagePullPolicy === '' ? {} : { imagePullPolicy }),
-        args: ['serve', ...replicaArguments(store, clusterDomain, HOME, token, keepsQuota, host)],
+        args: [
+          'serve',
+          ...replicaArguments(store, clusterDomain, HOME, token, keepsQuota, host, input.liveGroup),
+        ],
         env: [
           { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
           { name: 'CLUSTER_STATE', ...fromConfigMap(peers, 'state') },
           { name: 'CLUSTER_PEERS', ...fromConfigMap(peers, 'peers') },
           ...environment(store, host),
+          ...quorumVariables(store, input.liveGroup),
         ],
         ports: [
           { name: 'client', containerPort: CLIENT_PORT, protocol: 'TCP' },
@@ -199,6 +223,7 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
         startupProbe: probe('/livez', 2, 1_800),
         livenessProbe: probe('/livez', 10, 6),
         readinessProbe: probe('/readyz', 2, 2),
+        ...(seconds === 0 ? {} : { lifecycle: { preStop: { sleep: { seconds } } } }),
         // The last log line says why a replica has refused to start, for example because of a damaged file.
         // With this policy, `kubectl describe pod` shows it.
         terminationMessagePolicy: 'FallbackToLogsOnError',
@@ -279,7 +304,7 @@ export function statefulSet(input: StatefulSetInput): DesiredObject {
       spec: {
         serviceName: headlessName(name),
         replicas,
-        // Replicas do not depend on each other: after a power failure, all of them start at once.
+        // All start at once, because a member of a quorum group is not ready before most voters run.
         podManagementPolicy: 'Parallel',
         revisionHistoryLimit: 5,
         selector: { matchLabels: selectorLabels(name) },

@@ -23,7 +23,7 @@ export interface StoreFigures {
   readonly pendingEvents: number;
   readonly eventsSent: number;
   /** Writes that lost to a concurrent write. */
-  readonly conflicts: Iterable<{ readonly kind: string; readonly rule: string; readonly count: number }>;
+  readonly conflicts: readonly { readonly kind: string; readonly rule: string; readonly count: number }[];
   readonly lostSwaps: number;
   readonly needingPerson: number;
   readonly connections: number;
@@ -33,6 +33,7 @@ export interface StoreFigures {
   readonly alarms: readonly string[];
   readonly serving: boolean;
   readonly group?: GroupStatus | null;
+  readonly isLearner?: boolean;
   readonly primaryChanges?: number;
   readonly servesWithoutMajority?: boolean;
   readonly recentSplits?: number;
@@ -66,12 +67,14 @@ const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => n
   edgestore_drain_state: ({ drainState }) => drainState,
   edgestore_merge_pending_keys: ({ mergePending }) => mergePending,
   edgestore_lost_compare_and_swaps_total: ({ lostSwaps }) => lostSwaps,
+  edgestore_lost_writes_total: ({ conflicts }) => conflicts.reduce((sum, { count }) => sum + count, 0),
   edgestore_conflicts_needing_person: ({ needingPerson }) => needingPerson,
   edgestore_kept_deletions_ratio: ({ keptDeletionsRatio }) => keptDeletionsRatio,
   edgestore_damaged_records: ({ damagedRecords }) => damagedRecords,
   etcd_server_has_leader: ({ serving, group }) =>
     Number(serving && group?.primary !== null && group?.hasMajority !== false),
   etcd_server_is_leader: ({ serving, group }) => Number(group ? group.role === 'primary' : serving),
+  etcd_server_is_learner: ({ isLearner = false }) => Number(isLearner),
   etcd_server_leader_changes_seen_total: ({ primaryChanges = 0 }) => primaryChanges,
   edgestore_group_members: ({ group }) => group?.members.length ?? 0,
   edgestore_group_members_in_reach: ({ group }) =>

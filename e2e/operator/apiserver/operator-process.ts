@@ -1,5 +1,8 @@
-/** The operator as a process with its own service account. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+/** The operator as a process with its own service account, compiled and with Node's flags as in the image. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { load } from 'js-yaml';
+import { writeProgram } from '../../../hack/build/program.ts';
+import { flagsOf } from '../../../hack/image/executables.ts';
 import { ownNamespaceRules, resourceRules } from '../../../operator/rbac.ts';
 import type { KubeApi } from '../../kubernetes/kube-api.ts';
 import { fetch } from '../../support/fetch.ts';
@@ -31,6 +34,14 @@ export async function createAccount(api: KubeApi): Promise<void> {
     roleRef: roleRef('Role'),
     subjects,
   });
+}
+
+/** The memory that the chart requests for the operator. */
+export function requestedMib(): number {
+  const { operator } = load(readFileSync(`${ROOT}/charts/edgestore/values.yaml`, 'utf8')) as {
+    operator: { resources: { requests: { memory: string } } };
+  };
+  return Number(/^(\d+)Mi$/.exec(operator.resources.requests.memory)?.[1]);
 }
 
 export class OperatorProcess implements AsyncDisposable {
@@ -66,13 +77,15 @@ export class OperatorProcess implements AsyncDisposable {
       }),
     );
     const port = await freePort();
+    const main = dir.join('program', 'edgestore-operator.js');
+    if (!existsSync(main)) writeProgram(ROOT, dir.join('program'));
     const program = new Program({
       name: `operator ${name}`,
       command: process.execPath,
       logFile: dir.join(name, 'log'),
-      env: { NODE_OPTIONS: '--max-semi-space-size=2 --disable-warning=ExperimentalWarning' },
       args: [
-        `${ROOT}/operator/main.ts`,
+        ...flagsOf('edgestore-operator'),
+        main,
         '--kubeconfig',
         kubeconfig,
         '--listen',

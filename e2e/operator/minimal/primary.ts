@@ -75,6 +75,8 @@ export async function plannedMoves(store: DeployedStore, image: string, director
     await store.scale(1);
     await moved();
     await store.ready(1, 180);
+    // The primary may first have moved to the replica that was removed next.
+    if (ordinal(primaries.at(-1)!) !== 0) await moved();
     await store.scale(3);
     await store.ready(3, 180);
     await progress();
@@ -110,7 +112,12 @@ export async function changeGroup(store: DeployedStore, group: string | null): P
     until('the clients make progress', 60, () => counter.acknowledged.length > from + 20);
   try {
     await progress();
-    await store.patch({ group });
+    if (group === null && (await store.get()).status?.groupKind === 'Quorum') {
+      await assert.rejects(store.patch({ group, withoutQuorum: null }), /first set spec.withoutQuorum/);
+      await store.patch({ withoutQuorum: 'continue' });
+      assert.equal((await store.settled(300)).status?.groupKind, 'Merging');
+    }
+    await store.patch({ group, withoutQuorum: null });
     assert.equal((await store.settled(300)).status?.group, group ?? undefined);
     await progress();
   } finally {
