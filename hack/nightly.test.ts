@@ -3,7 +3,7 @@ import { partOf } from '../e2e/suite.ts';
 import { suites } from '../e2e/suites.ts';
 
 test('the parts of the nightly run have each long suite once, and can end within the limit of their job', () => {
-  const parts = [1, 2, 3, 4, 5, 6, 7, 8].map((number) => partOf(suites, `${number}/8`));
+  const parts = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map((number) => partOf(suites, `${number}/10`));
   const namesOf = (some) => some.map(({ name }) => name).sort();
   expect(namesOf(parts.flat())).toEqual(namesOf(suites.filter(({ long }) => long)));
   for (const part of parts)

@@ -42,6 +42,8 @@ export interface GroupOperations {
   readonly readProblem: string | null;
   /** Set while this replica reaches no majority of its group. It may serve all the same. */
   readonly majorityProblem: string | null;
+  /** Resolves with why no quorum answers now, or with null. A merging group returns null. */
+  askQuorum(): Promise<string | null> | null;
   moveLeader(id: bigint): Promise<void>;
 }
 

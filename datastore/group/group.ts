@@ -32,6 +32,7 @@ import type { Primary } from './primary.ts';
 import { majorityProblem, quorumProblem, splitProblem } from './problems.ts';
 import { QuorumFollower } from './quorum/follower.ts';
 import { QuorumPrimary } from './quorum/primary.ts';
+import { askQuorum } from './quorum/probe.ts';
 import { TailWatch } from './quorum/tail-watch.ts';
 import { QuorumView } from './quorum/view.ts';
 import { Roster } from './roster.ts';
@@ -300,6 +301,12 @@ export class Group implements Service {
     return this.primary === null
       ? 'this replica is behind the primary of its group'
       : `no ${this.#parts.store.entries.isUsed ? 'quorum' : 'follower'} confirms this primary`;
+  }
+
+  /** Resolves with why no quorum answers, or with null. A merging group has none to ask. */
+  askQuorum(): Promise<string | null> | null {
+    const { store, clock, timeoutMs } = this.#parts;
+    return store.entries.isUsed ? askQuorum(this, clock, 2 * timeoutMs) : null;
   }
 
   get #isServing(): boolean {

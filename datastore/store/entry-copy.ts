@@ -15,14 +15,6 @@ import type { CopyRules, FedPiece } from './history-copy.ts';
 import type { Lineage } from './lineage.ts';
 import type { Store } from './store.ts';
 
-/** What a piece says of its entry. */
-export interface FedEntry {
-  readonly index: number;
-  readonly lineage: Lineage;
-  /** The records; null if the entry has none, or they must be fetched. */
-  frame: Uint8Array | null;
-}
-
 /** Consecutive rounds, each of which has ended with a complete entry in this journal. */
 export interface WholeRounds {
   readonly first: number;

@@ -1,24 +1,9 @@
 /** Begins a generation of a group: after a change of its kind, or an override (quorum rules 10 and 11). */
 import { rethrowBug } from '../base/assert.ts';
 import { runAtOnce } from '../host/time-slices.ts';
-import { NO_LINEAGE, type Voter } from './lineage.ts';
+import { NO_LINEAGE, type Generation } from './lineage.ts';
 import { listLocalWrites } from './local-writes.ts';
 import type { Store } from './store.ts';
-
-export interface Generation {
-  /** A counter × 256 + the slot of the member that has begun it. */
-  readonly number: number;
-  readonly isQuorum: boolean;
-  /** Empty for a merging group, and for a member that learns them from its primary. */
-  readonly voters: readonly Voter[];
-  readonly votersMax: number;
-}
-
-/** A generation that a primary wants to begin. */
-export interface Proposal extends Generation {
-  /** Random: a primary may propose the same generation again. */
-  readonly id: number;
-}
 
 /** All that the journal has counts as settled from now on. Resolves when that is durable. */
 export async function enterGeneration(store: Store, generation: Generation): Promise<void> {

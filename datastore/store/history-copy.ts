@@ -6,11 +6,19 @@ import type { Logger } from '../host/log.ts';
 import { DELETION, type CopiedVersion, type Piece } from '../kv/keyspace/copied-versions.ts';
 import type { Vector } from '../replication/log/vector.ts';
 import type { LogRecord } from '../replication/types.ts';
-import type { FedEntry } from './entry-copy.ts';
+import type { Lineage } from './lineage.ts';
 import { listLocalWrites } from './local-writes.ts';
 import { Overwritten } from './overwritten.ts';
 import { OPEN, type Admission, type Position } from './spans.ts';
 import type { Store } from './store.ts';
+
+/** What a piece says of its entry. */
+export interface FedEntry {
+  readonly index: number;
+  readonly lineage: Lineage;
+  /** The records; null if the entry has none, or they must be fetched. */
+  frame: Uint8Array | null;
+}
 
 /** A piece as the primary sends it. */
 export interface FedPiece {

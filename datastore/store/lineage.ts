@@ -1,4 +1,4 @@
-/** The terms and voters of a quorum group, as a member's entries name them (docs/quorum-protocol.md). */
+/** The generations, terms and voters of a group, as a member's entries name them (docs/quorum-protocol.md). */
 
 /** Names an entry. Both numbers are 0 before the first entry of a generation. */
 export interface EntryId {
@@ -44,4 +44,19 @@ export function lastCommonIndex(ours: readonly EntryId[], theirs: readonly Entry
   const ends = new Map(theirs.map(({ term, index }) => [term, index]));
   const common = ours.findLast(({ term }) => ends.has(term));
   return common === undefined ? 0 : Math.min(common.index, ends.get(common.term)!);
+}
+
+export interface Generation {
+  /** A counter × 256 + the slot of the member that has begun it. */
+  readonly number: number;
+  readonly isQuorum: boolean;
+  /** Empty for a merging group, and for a member that learns them from its primary. */
+  readonly voters: readonly Voter[];
+  readonly votersMax: number;
+}
+
+/** A generation that a primary wants to begin. */
+export interface Proposal extends Generation {
+  /** Random: a primary may propose the same generation again. */
+  readonly id: number;
 }

@@ -20,7 +20,7 @@ import {
 } from '../kv/keyspace/copied-versions.ts';
 import type { Keyspace } from '../kv/keyspace/keyspace.ts';
 import type { Replica } from '../replication/replica.ts';
-import type { Proposal } from './generations.ts';
+import type { Proposal } from './lineage.ts';
 import { includes, OPEN, spansUpTo, type Ancestry, type Span } from './spans.ts';
 
 export const GROUP_NOTE = 'group';

@@ -5,53 +5,17 @@
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { V1Pod, V1Status } from '@kubernetes/client-node';
-import { parseFigures, type ReplicaFigures } from '../../datastore/cli/figures.ts';
+import { parseFigures } from '../../datastore/cli/figures.ts';
 import { kinds } from '../desired/kinds.ts';
 import { selectorText } from '../desired/names.ts';
 import type { EdgeStore } from '../resource/edgestore.ts';
-import type { BackupOverview, Condition, EdgeStoreReplicaStatus, LagBucket } from '../resource/status.ts';
+import type { EdgeStoreReplicaStatus } from '../resource/status.ts';
 import { createClient } from '../runtime/client.ts';
 import type { ApiserverConnection } from '../runtime/apiserver-connection.ts';
 import { pathOf, type KubeObject } from '../runtime/objects.ts';
 import type { Plain } from '../plain.ts';
 import { withLivePrimary } from './primary.ts';
-
-export interface ReplicaSummary extends Partial<ReplicaFigures> {
-  readonly pod: string;
-  readonly node?: string;
-  /** Whether the pod is ready. */
-  readonly ready: boolean;
-  /** As reported by the operator. */
-  readonly lag?: LagBucket;
-  /** Why the pod is not ready, as reported by the operator. */
-  readonly problem?: string;
-  /** Why the metrics of the replica could not be read. */
-  readonly error?: string;
-}
-
-export interface StoreSummary {
-  readonly namespace: string;
-  readonly name: string;
-  readonly desired: number;
-  readonly ready: number;
-  readonly phase?: string;
-  /** Set if the operator is down, or if the status does not match the spec or the pods. */
-  readonly outdated?: true;
-  /** The primary of the group or, without a group, the pod behind the Service NAME-primary. */
-  readonly primary?: string;
-  /** What is known instead, if the replicas of a group do not name exactly one primary. */
-  readonly primaryNote?: string;
-  /** The group that the replicas have formed. */
-  readonly group?: string;
-  readonly groupKind?: string;
-  readonly voters?: readonly string[];
-  readonly clusterId?: string;
-  /** The pod that is being removed. */
-  readonly draining?: string;
-  readonly backup?: BackupOverview;
-  readonly conditions: readonly Condition[];
-  readonly replicas: readonly ReplicaSummary[];
-}
+import type { ReplicaSummary, StoreSummary } from './summary.ts';
 
 const OPERATOR_SELECTOR = 'app.kubernetes.io/name=edgestore-operator,app.kubernetes.io/component=operator';
 const METRICS_TIMEOUT_MS = 10_000;

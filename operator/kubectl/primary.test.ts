@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { StoreSummary } from './fetch.ts';
+import type { StoreSummary } from './summary.ts';
 import { withLivePrimary } from './primary.ts';
 import { storesText } from './render.ts';
 

@@ -1,5 +1,5 @@
 /** Which replica is the primary. A group elects one without the operator, whose status may thus be wrong. */
-import type { ReplicaSummary, StoreSummary } from './fetch.ts';
+import type { ReplicaSummary, StoreSummary } from './summary.ts';
 
 /** The summary with the primary that the replicas of a group name themselves, as far as they can be read. */
 export function withLivePrimary(store: StoreSummary): StoreSummary {

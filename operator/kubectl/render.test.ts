@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { alarmParagraphs } from '../../datastore/cli/alarm-text.ts';
 import { isHealthy, storesText } from './render.ts';
-import type { StoreSummary } from './fetch.ts';
+import type { StoreSummary } from './summary.ts';
 
 const condition = {
   type: 'Available',

@@ -3,7 +3,7 @@ import { alarmParagraphs } from '../../datastore/cli/alarm-text.ts';
 import { maxLagSeconds } from '../../datastore/cli/figures.ts';
 import { lagHeading, lagTable } from '../../datastore/cli/lag.ts';
 import { bytesText, textTable } from '../../datastore/cli/table.ts';
-import type { ReplicaSummary, StoreSummary } from './fetch.ts';
+import type { ReplicaSummary, StoreSummary } from './summary.ts';
 
 /** Whether the EdgeStore is available and all replicas could be read. */
 export const isHealthy = ({ conditions, replicas, ready }: StoreSummary): boolean =>

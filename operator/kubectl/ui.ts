@@ -8,7 +8,8 @@ import type { Overview } from '../../datastore/cli/ui/overview.ts';
 import { Recent } from '../../datastore/cli/ui/recent.ts';
 import { replicasAndAlarms, type ReplicaReport } from '../../datastore/cli/ui/replicas.ts';
 import type { OverviewSource } from '../../datastore/cli/ui/server.ts';
-import { fetchStores, type StoreSummary } from './fetch.ts';
+import { fetchStores } from './fetch.ts';
+import type { StoreSummary } from './summary.ts';
 import { execArguments, type KubectlTarget, type PluginFlags } from './invocation.ts';
 
 const STORE_KEEP_MS = 2_000;

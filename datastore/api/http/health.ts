@@ -1,8 +1,9 @@
 /** /health, /livez and /readyz, as in etcd 3.7 (server/etcdserver/api/etcdhttp/health.go). */
+import { rethrowBug } from '../../base/assert.ts';
 import type { AlarmType } from '../../store/alarms.ts';
 import type { Backend } from '../backend.ts';
 import { rangeRequest } from '../services/internal-requests.ts';
-import { type HttpHandler, sendError, sendJson, sendText } from './types.ts';
+import { type HttpHandler, type HttpResponse, sendError, sendJson, sendText } from './types.ts';
 
 type HealthCheck = () => void;
 
@@ -44,9 +45,15 @@ export function healthHandler(backend: Backend): HttpHandler {
     }
     // Monitoring reads this page. /readyz stays true, because Kubernetes must go on using the last member.
     if (reason === '' && !isSerializable) reason = backend.group?.majorityProblem ?? '';
-    if (reason === '') sendJson(response, 200, { health: 'true', reason: '' });
-    else sendError(response, 503, JSON.stringify({ health: 'false', reason }));
+    const asked = reason === '' && !isSerializable ? (backend.group?.askQuorum() ?? null) : null;
+    if (asked === null) sendHealth(response, reason);
+    else asked.then((problem) => sendHealth(response, problem ?? ''), rethrowBug);
   };
+}
+
+function sendHealth(response: HttpResponse, reason: string): void {
+  if (reason === '') sendJson(response, 200, { health: 'true', reason: '' });
+  else sendError(response, 503, JSON.stringify({ health: 'false', reason }));
 }
 
 /**

@@ -25,6 +25,16 @@ async function leaveTail(scene, ...withIt) {
   return scene.world.primary();
 }
 
+test.each(['primary', 'follower'])('a %s that has just been cut off is not healthy', (role) =>
+  inGroup(QUORUM, async (scene) => {
+    const member = role === 'primary' ? scene.primary : scene.followers[0];
+    expect(await groupOf(member).askQuorum()).toBeNull();
+    scene.cutOff(member);
+    expect(groupOf(member).majorityProblem).toBeNull();
+    expect(await groupOf(member).askQuorum()).toMatch(/primary/);
+  })(),
+);
+
 describe('a tail', () => {
   test(
     'is never shown, and stays discarded through a crash',
