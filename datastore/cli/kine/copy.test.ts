@@ -86,6 +86,13 @@ test('--resume compacts the history of a store whose revision is above that of k
   expect(message).toBe('etcdserver: mvcc: required revision has been compacted');
 });
 
+test('a source without keys to copy is refused, and the store keeps its own', async () => {
+  await put(replica, '/typo/mine', 'mine');
+  await expect(importRows([], '--resume')).rejects.toThrow('has no keys');
+  await expect(importRows([{ name: '/k' }], '--prefix=/kk')).rejects.toThrow('no keys with the prefix "/kk"');
+  expect(await get(replica, '/typo/mine')).toBe('mine');
+});
+
 test('a value that is too large fails the import, which names its key', async () => {
   const rows = [{ name: '/l/a' }, { name: '/l/large', value: Buffer.alloc(2_500_000) }];
   await expect(importRows(rows, '--prefix=/l/')).rejects.toThrow(/"\/l\/large".*--max-request-bytes/);

@@ -83,6 +83,7 @@ class KineCopy {
     const { source, target, prefix } = this.#options;
     const state = await source.state();
     const isEmpty = (await firstKey(target, withPrefix(prefix))) === null;
+    if (prefix !== '' || !isEmpty) await this.#checkHasKeys(state);
     await this.#continueAbove(state.revision);
     this.#print(`${source.name} has ${state.count} keys at revision ${state.revision}; copying`);
     await this.#copy(state, isEmpty ? PACE.empty : PACE.used);
@@ -94,6 +95,17 @@ class KineCopy {
     await target.waitForCopies(withPrefix(prefix).key);
     this.#print(`${keys} keys are equal at revision ${state.revision} of ${source.name}. SHA-256: ${hash}`);
     return state.revision;
+  }
+
+  /** With a mistyped prefix or the wrong database, the copy would succeed, and only delete keys. */
+  async #checkHasKeys(state: KineState): Promise<void> {
+    const { source, prefix } = this.#options;
+    const keys = this.#keys(state, 'searching');
+    const { done } = await keys.next();
+    await keys.return();
+    if (done !== true) return;
+    const which = prefix === '' ? '' : ` with the prefix "${printableKey(Buffer.from(prefix))}"`;
+    throw new ConfigError(`${source.name} has no keys${which}; nothing was changed`);
   }
 
   /** Also if the target's revision is higher already: kine's watchers must not resume in another history. */
