@@ -155,7 +155,8 @@ export const unsupportedOptions: readonly Option[] = [
     'force-new-cluster',
     boolean,
     'false',
-    'Replicas keep serving when other members are lost. To drop those, use "edgestore member force-remove".',
+    'The survivor of a quorum group goes on with "edgestore group continue", and other replicas do so by ' +
+      'themselves. To drop the lost members, use "edgestore member force-remove".',
   ),
   unsupported(
     'discovery',

@@ -102,11 +102,22 @@ describe('a quorum group that the other sites have evicted', () => {
       scene.cutOff(...members);
       await evictPod(world);
       await scene.put(world.at(FAR)[0]!, 'far');
+      if (members.length < world.at(HOME).length) await this.evictByHand(members);
       while (evictedCount(scene) < members.length) {
         await this.write(members[0]!);
         await scene.wait(2_000);
       }
       await renewNode(world);
+    }
+
+    /** By itself, the store evicts no voter that the rest of its group needs. */
+    async evictByHand(members: SimNode[]): Promise<void> {
+      const { scene } = this;
+      await scene.wait(30_000);
+      expect(evictedCount(scene)).toBe(0);
+      await this.write(members[0]!);
+      for (const { parts } of members)
+        await scene.world.at(FAR)[0]!.parts!.store.cluster.evict(parts!.store.self.id);
     }
 
     async write(at: SimNode): Promise<void> {
