@@ -132,7 +132,7 @@ export class QuorumElection implements Elector {
       this.isCandidate = false;
       this.successor = this.#eligibleMs = null;
       this.#followedMs = nowMs + this.#timeoutMs / 2;
-    } else if (nowMs - this.#eligibleMs >= this.#rivalsAhead(own, free, voters) * this.#timeoutMs) {
+    } else if (nowMs - this.#eligibleMs >= this.#rivalsAhead(own, others, voters) * this.#timeoutMs) {
       this.isCandidate = true;
       this.term = termAbove([this.term, ...others.map(({ term }) => term)], this.#slot);
     }
@@ -143,7 +143,8 @@ export class QuorumElection implements Elector {
    * Instead of Raft's random timeouts, members take turns by rank. So the first stands at once, and a better one
    * that cannot reach a quorum holds up the others for only one election timeout.
    */
-  #rivalsAhead(own: Member, free: readonly Member[], voters: readonly Voter[]): number {
+  #rivalsAhead(own: Member, others: readonly Member[], voters: readonly Voter[]): number {
+    const free = others.filter(lacksPrimary);
     const successor = [own, ...free].find((member) => member.successor !== null)?.successor;
     const willingness = (member: Member): number =>
       member.isReluctant || !isVoter(voters, member) ? 0 : member.slot === successor ? 2 : 1;
@@ -152,6 +153,9 @@ export class QuorumElection implements Elector {
       (compareEntries(other.entry, own.entry) ||
         willingness(other) - willingness(own) ||
         own.slot - other.slot) > 0;
-    return free.filter((other) => other.mayStand && (hasOwnVote(other) || isAhead(other))).length;
+    // The news that the successor stands can come after the news that its primary has resigned.
+    const isAboutToStand = (other: Member): boolean => other.slot === successor && !lacksPrimary(other);
+    const rivals = free.filter((other) => other.mayStand && (hasOwnVote(other) || isAhead(other)));
+    return rivals.length + others.filter(isAboutToStand).length;
   }
 }

@@ -125,3 +125,19 @@ test(
     expect(world.counters.sum('event data directory quarantined')).toBe(0);
   }),
 );
+
+test(
+  'a follower that hears of a handover before the successor does leaves the election to the successor',
+  inGroup(QUORUM, async (scene) => {
+    const { world } = scene;
+    for (let handover = 0; handover < 30; handover++) {
+      const primary = world.primary();
+      const target = world.random.pick(world.machines.filter((machine) => machine !== primary));
+      await scene.client.call('moveLeader', { targetID: target.parts.store.self.id }, primary);
+      await world.whole();
+      expect(world.primary().name).toBe(target.name);
+      await scene.wait(world.random.float() * 100);
+    }
+    expect(world.counters.sum('event tail discarded')).toBe(0);
+  }),
+);

@@ -158,7 +158,8 @@ export class Removal implements SafeRemoval, Service {
           return number;
         }
         if (!canDrain && data === null && replication.reachable(member.slot)) throw errEarlierRelease(member);
-        if (waitedMs >= limits.removal_drain_ms || this.#stopped)
+        if (this.#stopped) throw errUnavailable(`${NOT_REMOVED}: this replica is stopping. Ask another one`);
+        if (waitedMs >= limits.removal_drain_ms)
           throw canDrain ? errNotDrained(member) : errEarlierRelease(member);
         await this.#pause();
       }
