@@ -82,6 +82,7 @@ export class KineServer implements KineSource {
       for (const range of known) yield await read(range);
       return;
     }
+    const ranges: KeyBounds[] = [];
     let size = PAGE_KEYS_MIN;
     for await (const names of this.#pages({ ...ALL_TEXT, revision, keys_only: true }, () => NAMES_PER_PAGE))
       for (let at = 0; at < names.length;) {
@@ -89,11 +90,13 @@ export class KineServer implements KineSource {
         // A copy, because the key would keep its whole response in memory.
         const key = Buffer.from(part[0]!.key);
         const range = { key, range_end: Buffer.concat([part.at(-1)!.key, ALL_TEXT.key]) };
-        known.push(range);
+        ranges.push(range);
         const kvs = await read(range);
         size = nextPageSize(kvs);
         yield kvs;
       }
+    // Only now, because a reader may stop before the end.
+    for (const range of ranges) known.push(range);
   }
 
   /** Each request begins at the last key and not after it, which works with all releases. */
