@@ -35,6 +35,19 @@ export interface GroupStatus {
   readonly kind?: GroupKind;
   /** The names of the members that vote. Only in a quorum group, where `hasMajority` counts these. */
   readonly voters?: readonly string[];
+  /** Only at a member with `--witness`, or in a group that still has one. */
+  readonly witness?: WitnessStatus;
+}
+
+export interface WitnessStatus {
+  /** The store and the key. */
+  readonly description: string;
+  /** Whether this member's last call of the witness has succeeded. */
+  readonly inReach: boolean;
+  /** The names of the members that may go on alone, as this member has last read them. */
+  readonly inSync: readonly string[];
+  /** Why the next fault would stop the group, as a sentence; null if either voter may fail. */
+  readonly problem: string | null;
 }
 
 /** A period in which a member was the primary without a majority. Times are ISO 8601, by that member's clock. */
