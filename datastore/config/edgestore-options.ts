@@ -24,6 +24,7 @@ import {
   slot,
   text,
 } from './value-types.ts';
+import { witnessOptions } from './witness-options.ts';
 
 export const edgestoreOptions = {
   ...grouped('Peer security', {
@@ -338,5 +339,6 @@ export const edgestoreOptions = {
     },
   }),
 
+  ...witnessOptions,
   ...fleetOptions,
 };

@@ -22,6 +22,7 @@ import { mismatchOf, withOwnMember, type InitialClusterMismatch } from './own-me
 import { tlsSettings, type TlsFiles } from './tls.ts';
 import { isLoopback, parseAddress, type Address } from './urls.ts';
 import type { Warn } from './value-types.ts';
+import { withWitness } from './witness-options.ts';
 
 /** The members that bootstrap the cluster, and this replica's place among them. */
 interface InitialClusterSettings {
@@ -86,7 +87,7 @@ export interface SettingsContext {
 /** Checks the options that were given, by name, and derives the settings from them. @throws ConfigError */
 export function settingsFrom(given: ReadonlyMap<string, string>, context: SettingsContext = {}): Settings {
   const { fromFile = false, warn = () => {} } = context;
-  const values = withEtcdDefaults(parseOptions(given, warn), context);
+  const values = withWitness(withEtcdDefaults(parseOptions(given, warn), context));
   const { name, advertisePeerUrls, founder, requestedSlot, slotBase } = values;
   if (!fromFile && given.has('listen-client-urls') && !given.has('advertise-client-urls'))
     throw new ConfigError('--advertise-client-urls is required when --listen-client-urls is set explicitly');

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { CertificateReloader } from '../api/grpc/certificate-reloader.ts';
 import type { ApiServer } from '../api/server.ts';
 import { ServiceGroup, type Service } from '../base/service.ts';
+import type { WitnessKey } from '../base/witness-key.ts';
 import type { Settings } from '../config/settings.ts';
 import { Discovery } from '../replication/gossip/discovery.ts';
 import type { Host } from '../host/host.ts';
@@ -67,6 +68,8 @@ export type RunSettings = Settings & {
   readonly blockedPeers?: BlockedPeers;
   readonly discard?: Discard | undefined;
   readonly discoveryService?: DiscoveryService | null;
+  /** Takes the place of the store that --witness names. The group closes it. */
+  readonly witness?: WitnessKey | undefined;
   /** Absent: the replica has a real process to itself. */
   readonly simulated?: SimulatedProcess;
 };

@@ -2,6 +2,7 @@
 import type { AlarmName } from '../../base/alarm-table.ts';
 import { limits } from '../../base/limits.ts';
 import { ServiceGroup, type Service } from '../../base/service.ts';
+import type { WitnessKey } from '../../base/witness-key.ts';
 import type { Settings } from '../../config/settings.ts';
 import { acceptsUnnamedCertificates } from '../../config/tls.ts';
 import type { SeedAddress } from '../../replication/gossip/discovery.ts';
@@ -58,6 +59,7 @@ export type ReplicationSettings = Pick<Settings, 'dataDir' | 'joining' | 'listen
     readonly seeds?: () => Promise<readonly SeedAddress[]>;
     readonly newUrlsOf?: MembershipControllerOptions['newUrlsOf'];
     readonly blockedPeers?: BlockedPeers;
+    readonly witness?: WitnessKey | undefined;
     readonly restoredPeers?: RestoredPeers;
     /** Called after each report of a peer. */
     readonly onAck?: () => void;
@@ -346,10 +348,11 @@ export class Replication implements Service {
       writeAcks = 1,
       withoutQuorum = '',
       groupVoters = 0,
+      witness = null,
     } = this.#settings;
     if (group === '') return null;
     const onTail = (discard: Discard): void => onFatal(new TailError(discard));
-    const settings = { group, electionTimeoutMs, writeAcks, withoutQuorum, groupVoters, onTail };
+    const settings = { group, electionTimeoutMs, writeAcks, withoutQuorum, groupVoters, witness, onTail };
     const port = groupPort(this.#store, this.#responseRoom, this.#log);
     return new Group(settings, this.#host, port, this.gossip.groupLinks, this.#log);
   }
