@@ -21,6 +21,7 @@ export class Evaluation implements StreamCall {
   readonly identity: RpcCall['identity'];
   readonly bufferedBytes = 0;
   ended = false;
+  isRepeated = false;
   readonly #outcome = Promise.withResolvers<GrpcResponse>();
   #onEnded: (() => void)[] | null = null;
   #heldBytes = 0;
@@ -66,9 +67,11 @@ export class Evaluation implements StreamCall {
     this.#finish();
   }
 
+  /** Without an error, the request is left to the next attempt. */
   end(error?: unknown): void {
     // The work of a call goes on after the call has ended.
     if (this.ended) return stopIfInvariantBroken(error);
+    this.isRepeated = error === undefined;
     this.#outcome.reject(error ?? new PrimaryChanged());
     this.#finish();
   }

@@ -152,7 +152,7 @@ export class Router {
             return await this.#passed!.pass(follower, method, request, call);
           if (primary?.isOpen !== true) continue;
           const evaluation = new Evaluation(method, call);
-          if (waitsInQueue(method)) call.onEnded(() => evaluation.end());
+          if (waitsInQueue(method)) call.onEnded(() => evaluation.end(errTimeout()));
           const since = primary.round;
           try {
             return await evaluation.run(primary, request, this.#txnOps);

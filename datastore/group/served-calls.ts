@@ -63,6 +63,7 @@ export class ServedCalls {
    */
   abandon(from: number): void {
     this.#held = this.#held.filter((held) => held.from !== from);
+    for (const [name, evaluation] of this.#queued) if (name.startsWith(`${from}/`)) evaluation.end();
   }
 
   async #answer(primary: Primary, from: number, call: Body<'call'>): Promise<void> {

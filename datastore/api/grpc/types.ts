@@ -35,6 +35,8 @@ export interface RpcCall {
   readonly memory: ClientMemory;
   /** The call was answered, or it was cancelled, exceeded its deadline or was ended by the server. */
   readonly ended: boolean;
+  /** The call has ended only here: its client still waits, and the group sends the request again. */
+  readonly isRepeated?: boolean;
   /** Calls `fn` once when the call ends, or at once if it has ended already. */
   onEnded(fn: () => void): void;
   /** Counts memory until the call ends; negative: it is free before. */

@@ -25,6 +25,7 @@ import {
   enqueue,
   isCreatedAt,
   keysUnder,
+  leaveQueue,
   oldestRequest,
   queuePrefix,
   readQueue,
@@ -72,21 +73,15 @@ async function campaign(
 ): Promise<CampaignResponse> {
   const prefix = queuePrefix(name);
   const lease = await sessionLease(context, given);
-  const { key, created, revision, hasOtherValue } = await enqueue(context, prefix, lease, value);
+  const entry = await enqueue(context, call, prefix, lease, value);
+  const { key, created, revision, hasOtherValue } = entry;
   const leader = { name, key: Buffer.from(key, 'latin1'), rev: BigInt(created), lease };
-  if (hasOtherValue) {
-    try {
-      await proclaim(context, leader, value);
-    } catch (error) {
-      await resign(context, leader);
-      throw error;
-    }
-  }
   let isElected = false;
   try {
+    if (hasOtherValue && !call.ended) await proclaim(context, leader, value);
     isElected = await waitForTurn(context, call, prefix, created);
   } finally {
-    if (!isElected) await resign(context, leader);
+    if (!isElected) await leaveQueue(context, call, entry);
   }
   return CampaignResponse.fromPartial({ header: headerOf(context, revision), leader });
 }

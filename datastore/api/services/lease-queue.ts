@@ -3,7 +3,7 @@
  * the queue's prefix, attached to its lease, and it is the turn of the oldest key. A queue is local to one
  * replica or group: other replicas grant the same lock independently (api/README.md).
  */
-import { Code, EtcdError, errCompacted, errStopped, errUnavailable } from '../../base/errors.ts';
+import { Code, EtcdError, errCompacted, errStopped, errTimeout, errUnavailable } from '../../base/errors.ts';
 import type { KeyChange, KeyRange, KeyValue } from '../../kv/keyspace/types.ts';
 import {
   type RangeRequest,
@@ -68,10 +68,13 @@ export async function sessionLease({ leases }: Backend, lease: bigint): Promise<
 /** Adds an entry for the lease, unless it has one. */
 export async function enqueue(
   { kv }: Backend,
+  call: RpcCall,
   prefix: string,
   lease: bigint,
   value: Uint8Array,
 ): Promise<QueueEntry> {
+  // Its client may have got its turn by another call, and have left the queue already.
+  if (call.ended) throw errTimeout();
   const key = `${prefix}${lease.toString(16)}`;
   const oldest = { type: 'range', request: oldestRequest(prefix) } as const;
   const { succeeded, revision, responses } = await kv.txn({
@@ -86,6 +89,20 @@ export async function enqueue(
   const hasOtherValue = existing !== undefined && Buffer.compare(existing.value, value) !== 0;
   const isOldest = (firstOf(responses[1])?.createRevision ?? created) === created;
   return { key, created, revision, hasOtherValue, isOldest };
+}
+
+/** Removes the entry of a call that has given up, unless a repetition of the call relies on that entry. */
+export async function leaveQueue(
+  { kv }: Backend,
+  call: RpcCall,
+  { key, created }: QueueEntry,
+): Promise<void> {
+  if (call.isRepeated === true) return;
+  await kv.txn({
+    compare: isCreatedAt(key, created),
+    success: [{ type: 'delete', request: { range: { start: key }, prevKv: false } }],
+    failure: [],
+  });
 }
 
 const firstOf = (result: TxnResult['responses'][number] | undefined): KeyValue | undefined =>

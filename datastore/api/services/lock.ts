@@ -6,7 +6,7 @@ import { type ServiceContext, headerOf } from '../context.ts';
 import { LockRequest, LockResponse, UnlockRequest, UnlockResponse } from '../generated/v3lockpb/v3lock.ts';
 import type { Method, RpcCall } from '../grpc/types.ts';
 import { rangeRequest } from './internal-requests.ts';
-import { enqueue, queuePrefix, relayErrors, sessionLease, waitForTurn } from './lease-queue.ts';
+import { enqueue, leaveQueue, queuePrefix, relayErrors, sessionLease, waitForTurn } from './lease-queue.ts';
 import { unary } from './rpc.ts';
 
 const service = 'v3lockpb.Lock';
@@ -14,7 +14,10 @@ const service = 'v3lockpb.Lock';
 export function lockService(context: ServiceContext): Method[] {
   const lock = relayErrors((request: LockRequest, call) => acquire(context, request, call));
   const unlock = relayErrors(async ({ key }: UnlockRequest) => {
-    const { revision } = await release(context, key.toString('latin1'));
+    const { revision } = await context.kv.deleteRange({
+      range: { start: key.toString('latin1') },
+      prevKv: false,
+    });
     return UnlockResponse.fromPartial({ header: headerOf(context, revision) });
   });
   return [
@@ -23,29 +26,24 @@ export function lockService(context: ServiceContext): Method[] {
   ];
 }
 
-const release = ({ kv }: ServiceContext, key: string) =>
-  kv.deleteRange({ range: { start: key }, prevKv: false });
-
 async function acquire(
   context: ServiceContext,
   { name, lease }: LockRequest,
   call: RpcCall,
 ): Promise<LockResponse> {
   const prefix = queuePrefix(name);
-  const entry = await enqueue(context, prefix, await sessionLease(context, lease), Buffer.alloc(0));
+  const entry = await enqueue(context, call, prefix, await sessionLease(context, lease), Buffer.alloc(0));
   const { key, created, revision, isOldest } = entry;
   const response = (headerRevision: number) =>
     LockResponse.fromPartial({ header: headerOf(context, headerRevision), key: Buffer.from(key, 'latin1') });
   if (isOldest) return response(revision);
+  let hasTurn = false;
   try {
-    if (!(await waitForTurn(context, call, prefix, created))) {
-      await release(context, key);
-      return response(revision);
-    }
-  } catch (error) {
-    await release(context, key);
-    throw error;
+    hasTurn = await waitForTurn(context, call, prefix, created);
+  } finally {
+    if (!hasTurn) await leaveQueue(context, call, entry);
   }
+  if (!hasTurn) return response(revision);
   const own = context.kv.range(rangeRequest({ start: key }));
   if (own.kvs.length === 0) throw errSessionExpired();
   return response(own.revision);
