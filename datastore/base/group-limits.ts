@@ -34,6 +34,8 @@ export const groupLimits = {
   /** The default and the limit of --group-voters. */
   voters: 5,
   voters_max: 7,
+  /** While nothing happens, a member reads the witness's key once in so many election timeouts. */
+  witness_read_timeouts: 5,
   /** After a change of the group's kind has failed, the primary waits for so many election timeouts. */
   kind_retry_timeouts: 5,
   /** A piece of the feed ends with the version that reaches one of these. */

@@ -85,11 +85,12 @@ export class Elections {
 
   #stepQuorum(election: QuorumElection, { standing, primary }: OwnSituation): QuorumEffects {
     const { store, clock } = this.#parts;
+    const voters = primary === null ? this.#view.electorate : store.entries.lineage.voters;
     return election.step({
       nowMs: clock.monotonicMs(),
       own: { ...standing, slot: store.members.self.slot },
       others: this.#view.peers,
-      voters: primary === null ? this.#view.electorate : store.entries.lineage.voters,
+      voters: this.#view.witness.isAlone ? [this.#view.self] : voters,
     });
   }
 }

@@ -42,6 +42,7 @@ import { termCounter, type Elector } from './terms.ts';
 import { VoterPublisher } from './voter-publisher.ts';
 import { WatchGate } from './watch-gate.ts';
 import { Wishes, type WishSettings } from './wishes.ts';
+import { Witness } from './witness/witness.ts';
 
 export interface GroupSettings extends WishSettings {
   readonly group: string;
@@ -64,6 +65,7 @@ export class Group implements Service {
   readonly #parts: GroupParts;
   readonly #onTail: GroupSettings['onTail'];
   readonly #kind: KindChange;
+  readonly #witness: Witness;
   readonly #elections: Elections;
   readonly #tail: TailWatch;
   readonly #announcer: Announcer;
@@ -87,7 +89,7 @@ export class Group implements Service {
 
   constructor(settings: GroupSettings, host: Host, store: GroupPort, links: GroupLinks, log: Logger) {
     const { clock } = host;
-    const roster = new Roster(clock, store, settings.group);
+    const roster = new Roster(clock, store, settings.group, settings.witness !== null);
     const { slot } = store.members.self;
     const mesh = new Mesh(host, links, slot, {
       receive: (from, message) => this.#receive(from, message),
@@ -113,7 +115,9 @@ export class Group implements Service {
       needsSecond,
       changed: () => this.#update(),
     };
-    this.quorum = new QuorumView(this.#parts);
+    const drawId = (): number => host.random.uint32() + 1;
+    this.#witness = new Witness(this.#parts, settings.witness, drawId);
+    this.quorum = new QuorumView(this.#parts, this.#witness);
     this.#elections = new Elections(this.#parts, this.quorum);
     this.#tail = new TailWatch(this.#parts);
     this.#announcer = new Announcer(this.#parts);
@@ -123,7 +127,7 @@ export class Group implements Service {
         this.#elections.renew();
         log.info('the group has begun a generation', { kind: this.status.kind });
       },
-      drawId: () => host.random.uint32() + 1,
+      drawId,
     });
     this.#disk = new DiskWatch(store.disk);
     this.#splits = new SplitRecorder(this.#parts, settings.group);
@@ -139,10 +143,10 @@ export class Group implements Service {
   run(): void {
     const { links, mesh, roster, store } = this.#parts;
     links.listener = {
-      linked: (slot, group, knowsQuorums) => {
+      linked: (slot, group, knowledge) => {
         roster.met(slot, group === this.#parts.name);
         const fellow = roster.get(slot);
-        if (fellow !== undefined) fellow.knowsQuorums = knowsQuorums;
+        if (fellow !== undefined) Object.assign(fellow, knowledge);
         mesh.sendBeacon(slot);
         this.#update(true);
       },
@@ -184,6 +188,7 @@ export class Group implements Service {
     this.#splits.update(false);
     this.#state = 'stopped';
     this.#timer?.cancel();
+    this.#witness.stop();
     this.#parts.links.listener = null;
     this.#resign(null);
     this.#tell(true);
@@ -201,6 +206,7 @@ export class Group implements Service {
       this.follower?.isOpen === true &&
       mesh.via(this.follower.primary) !== this.follower.primary &&
       primary !== null;
+    const witness = this.#witness.status;
     const role = isRelayed ? 'relaying' : shownRole(this.#standing);
     const members = roster.fellows.map(({ name, isInReach, standing }) =>
       isInReach && standing !== null
@@ -219,6 +225,7 @@ export class Group implements Service {
       hasMajority: this.majorityProblem === null,
       kind: store.entries.isUsed ? 'quorum' : 'merging',
       ...(store.entries.isUsed && { voters: roster.namesOf(store.entries.lineage.voters).sort() }),
+      ...(witness !== null && { witness }),
     };
   }
 
@@ -349,6 +356,7 @@ export class Group implements Service {
   async handOver(): Promise<void> {
     this.isLeaving = true;
     await this.#handover;
+    await until(this.#parts.clock, () => !this.#witness.isAdding, 2 * this.#parts.timeoutMs);
   }
 
   /** etcd's MoveLeader. @throws EtcdError */
@@ -447,6 +455,7 @@ export class Group implements Service {
     this.primary?.tick(wasPaused);
     this.follower?.tick();
     this.#update(true);
+    this.#witness.tell();
     this.router.tick();
   }
 
@@ -468,6 +477,7 @@ export class Group implements Service {
       if (message.role === 'stopped' && roster.inReach.length === 0) this.primary?.tick(false);
       return this.#update();
     }
+    if (message.type === 'witnessed') return this.#witness.hear(from, message);
     if (message.type === 'missed') return this.#giveUp(from);
     try {
       if (!('session' in message)) this.router.receive(from, message);
@@ -513,6 +523,7 @@ export class Group implements Service {
     if (this.#state === 'stopped') return;
     const { store, clock, roster, needsSecond } = this.#parts;
     if (store.history.state !== null) this.#kind.step(this.#election.term);
+    if (this.#state === 'running') this.#witness.update(this, !this.#isReluctant);
     // A replica that has lost its primary votes or stands only in the second step.
     for (let step = 0; step < 2 && store.history.state !== null && !this.#kind.isUndecided; step++) {
       const awaitsSurvivors = this.#awaitedSurvivors.length > 0;
@@ -592,7 +603,7 @@ export class Group implements Service {
     if (isElected && this.primary === null) {
       if (this.#needsStrides) store.history.stride();
       this.primary = store.entries.isUsed
-        ? new QuorumPrimary(this.#parts, term, this.quorum.electorate)
+        ? new QuorumPrimary(this.#parts, term, this.quorum.electorate, this.#witness)
         : new MergingPrimary(this.#parts);
       this.primary.takeOver().catch(rethrowBug);
     } else if (!isElected && this.follower === null && store.history.mayCopy) {

@@ -4,6 +4,7 @@
  */
 import type { Identity } from '../kv/auth/types.ts';
 import { MalformedError, type Reader, type Writer } from '../base/bytes.ts';
+import { limits } from '../base/limits.ts';
 import { SECRET_MARK } from '../replication/gossip/compression.ts';
 import { readPiece, writePiece, type Piece } from '../kv/keyspace/copied-versions.ts';
 import { readVector, writeVector, type Vector } from '../replication/log/vector.ts';
@@ -70,6 +71,28 @@ const spans = list(struct<Span>({ id: number, slot: number, first: number, last:
 const entryId = struct<EntryId>({ term: number, index: number });
 const voters = list(struct<Voter>({ slot: number, disk: number }));
 const terms = list(struct<TermStart>({ term: number, first: number }));
+const plainLineage = struct<Omit<Lineage, 'witness'>>({
+  terms,
+  voters,
+  votersMax: number,
+  changedAt: number,
+});
+
+/** A witness travels as a voter in a slot that no member can have. So 0.8.0 takes it for a voter that is down. */
+const lineage: Field<Lineage> = {
+  write(w, { witness = 0, ...rest }) {
+    const seat = witness === 0 ? [] : [{ slot: limits.slots, disk: witness }];
+    plainLineage.write(w, { ...rest, voters: [...rest.voters, ...seat] });
+  },
+  read(r) {
+    const read = plainLineage.read(r);
+    const seat = read.voters.at(-1);
+    return seat?.slot === limits.slots
+      ? { ...read, voters: read.voters.slice(0, -1), witness: seat.disk }
+      : read;
+  },
+};
+
 /** The last round that is committed, with the index and the revision of its entry. */
 const committed = struct({ round: number, index: number, revision: number });
 
@@ -179,7 +202,7 @@ const layouts = {
     piece,
     frame: optional(bytes),
     /** Only if it has changed. */
-    lineage: optional(struct<Lineage>({ terms, voters, votersMax: number, changedAt: number })),
+    lineage: optional(lineage),
     committed,
     /** No quorum has room for writes that add data, so the primary takes only those that free space. */
     isShort: flag,
@@ -191,6 +214,9 @@ const layouts = {
   wantRecords: struct({ session: number, vector: optional(bytes) }),
   /** `round` is 0 unless it is the last piece. Then the entries up to that round have all the records. */
   records: struct({ session: number, log: number, piece: bytes, round: number }),
+
+  /** From 0.9.0 on, between two voters: the value that the sender has read at the witness. Both are 0 for none. */
+  witnessed: struct({ id: number, epoch: number }),
 };
 
 type Type = keyof typeof layouts;

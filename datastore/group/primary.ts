@@ -104,6 +104,11 @@ export abstract class Primary {
     return this.feeds.get(slot)?.confirmedRound ?? 0;
   }
 
+  /** When the last round that a follower holds began. */
+  provenMsOf(slot: number): number {
+    return this.feeds.get(slot)?.provenMs ?? -Infinity;
+  }
+
   /** Begins a round soon. @returns its number */
   nextRound(): number {
     this.wantsRound = true;

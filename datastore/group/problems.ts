@@ -18,7 +18,9 @@ export function majorityProblem({ roster, store, name }: GroupParts, view: Quoru
   if (store.entries.isUsed) {
     if (view.reachesQuorum) return null;
     const voters = roster.namesOf(view.electorate).join(', ') || 'not known here yet';
-    return `no quorum: most voters of group "${name}" are out of reach, or have lost their data (voters: ${voters})`;
+    const problem = `no quorum: most voters of group "${name}" are out of reach, or have lost their data (voters: ${voters})`;
+    const witnessProblem = view.witness.status?.problem ?? null;
+    return witnessProblem === null ? problem : `${problem}, and ${witnessProblem}`;
   }
   const { hasMajority, fellows } = roster;
   if (hasMajority) return null;

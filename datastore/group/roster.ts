@@ -14,6 +14,8 @@ export interface Fellow {
   isInReach: boolean;
   /** Whether it runs 0.8.0 or later. null until this process has had a link to it, or has heard that. */
   knowsQuorums: boolean | null;
+  /** Whether its last link has shown that it runs 0.9.0 or later. */
+  knowsWitnesses?: boolean;
   heardMs: number;
   /** The last that it has said. */
   standing: Standing | null;
@@ -23,10 +25,12 @@ export class Roster {
   readonly #clock: Clock;
   readonly #store: GroupPort;
   readonly #group: string;
+  readonly #hasWitness: boolean;
   /** All other members of the store, by slot. */
   #others = new Map<number, Fellow>();
 
-  constructor(clock: Clock, store: GroupPort, group: string) {
+  constructor(clock: Clock, store: GroupPort, group: string, hasWitness: boolean) {
+    this.#hasWitness = hasWitness;
     this.#group = group;
     this.#clock = clock;
     this.#store = store;
@@ -67,12 +71,14 @@ export class Roster {
   /**
    * The names of the evicted voters, if they are a quorum; otherwise none. They may not know of their eviction, and
    * go on acknowledging writes. So the group must not be founded again before some of them have returned.
+   * With a witness, each voter can be a quorum.
    */
   get evictedQuorum(): string[] {
     const { members, publishedVoters } = this.#store;
     const voters = publishedVoters.of(this.#group);
     const evicted = members.evicted().filter(({ slot }) => voters.includes(slot));
-    return isMajority(evicted.length, voters.length) ? evicted.map(({ name }) => name) : [];
+    const isQuorum = this.#hasWitness || isMajority(evicted.length, voters.length);
+    return isQuorum ? evicted.map(({ name }) => name) : [];
   }
 
   /** Whether the store knows the group as a quorum group, even if this replica has none of its entries. */
@@ -182,9 +188,9 @@ export class Roster {
     const { inReach } = this;
     const nowMs = this.#clock.monotonicMs();
     // If a link has closed, and a third member passes on nothing either, the process has most likely ended.
-    const hasWitness = inReach.some(({ slot, heardMs }) => isLinked(slot) && nowMs - heardMs < timeoutMs / 4);
+    const hasThird = inReach.some(({ slot, heardMs }) => isLinked(slot) && nowMs - heardMs < timeoutMs / 4);
     const lost = inReach.filter(({ slot, heardMs, standing }) => {
-      const hasEnded = hasWitness && standing !== null && !isLinked(slot);
+      const hasEnded = hasThird && standing !== null && !isLinked(slot);
       return nowMs - heardMs >= (hasEnded ? timeoutMs / 2 : timeoutMs);
     });
     for (const fellow of lost) fellow.isInReach = false;

@@ -1,5 +1,6 @@
 /** What this member asks of its group, by its flags. The group follows when all members ask for the same. */
 import { groupLimits } from '../base/group-limits.ts';
+import type { WitnessKey } from '../base/witness-key.ts';
 import type { HistoryPort } from '../store/group-port.ts';
 import type { Standing } from './messages.ts';
 import type { Roster } from './roster.ts';
@@ -11,6 +12,7 @@ export interface WishSettings {
   readonly withoutQuorum: 'stop' | 'continue' | '';
   /** 0 if the flag is not given. */
   readonly groupVoters: number;
+  readonly witness: WitnessKey | null;
 }
 
 export class Wishes {
@@ -25,7 +27,8 @@ export class Wishes {
     this.#settings = settings;
     this.#history = history;
     this.#roster = roster;
-    this.votersMax = settings.groupVoters || Math.max(groupLimits.voters, 2 * settings.writeAcks - 1);
+    const { witness, groupVoters, writeAcks } = settings;
+    this.votersMax = witness === null ? groupVoters || Math.max(groupLimits.voters, 2 * writeAcks - 1) : 2;
   }
 
   /** `--write-acks` asks for a quorum in a new group, and in any group where that costs no availability. */

@@ -25,6 +25,8 @@ export interface Lineage {
   readonly voters: readonly Voter[];
   /** `--group-voters`, as it is in force. */
   readonly votersMax: number;
+  /** The id that a witness's key must have to count (quorum rule 17). Absent or 0: there is no witness. */
+  readonly witness?: number;
   /** The index of the entry that has last changed this. */
   readonly changedAt: number;
 }

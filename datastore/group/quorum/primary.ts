@@ -12,6 +12,7 @@ import type { Feed } from '../feed.ts';
 import type { Body, SessionMessage } from '../messages.ts';
 import type { GroupParts } from '../parts.ts';
 import { Primary, PROOF_TIMEOUTS } from '../primary.ts';
+import type { Witness } from '../witness/witness.ts';
 import { Backlog, type Round } from './backlog.ts';
 import { committedRound, type Holder } from './commit.ts';
 import { isQuorum, nextVoters, type Seat } from './voters.ts';
@@ -34,6 +35,7 @@ export class QuorumPrimary extends Primary {
   readonly confirmsFirst = true;
   readonly #term: number;
   readonly #firstVoters: readonly Voter[];
+  readonly #witness: Witness;
   readonly #backlog = new Backlog();
   readonly #sessions = new Map<number, Session>();
   /** With this round, the fence and all of the takeover are committed. */
@@ -42,8 +44,9 @@ export class QuorumPrimary extends Primary {
   #provenMs = -Infinity;
 
   /** @param voters those that have elected it */
-  constructor(parts: GroupParts, term: number, voters: readonly Voter[]) {
+  constructor(parts: GroupParts, term: number, voters: readonly Voter[], witness: Witness) {
     super(parts);
+    this.#witness = witness;
     this.#term = term;
     this.#firstVoters = voters;
   }
@@ -55,7 +58,7 @@ export class QuorumPrimary extends Primary {
 
   confirmation(since = this.round): Promise<void> {
     if (this.round > since) return this.confirmed.wait(this.round);
-    return this.confirmed.wait(isQuorum(this.#voters, [this.#self]) ? this.round : this.nextRound());
+    return this.confirmed.wait(isQuorum(this.#deciders, [this.#self]) ? this.round : this.nextRound());
   }
 
   override whenCovered(): Promise<void> | undefined {
@@ -83,7 +86,8 @@ export class QuorumPrimary extends Primary {
     const { heard } = roster;
     const roomy = [this.#self, ...heard.filter(({ isFull }) => !isFull)];
     store.entries.isShortOfSpace =
-      !store.disk.isWritable || (roomy.length <= heard.length && !isQuorum(this.#voters, roomy));
+      !store.disk.isWritable || (roomy.length <= heard.length && !isQuorum(this.#deciders, roomy));
+    if (this.#witness.isAlone) this.#count();
     if (this.isOpen && store.entries.isSteady) this.#changeVoters();
   }
 
@@ -146,6 +150,11 @@ export class QuorumPrimary extends Primary {
 
   get #voters(): readonly Voter[] {
     return this.parts.store.entries.lineage.voters;
+  }
+
+  /** The voters whose quorum commits. */
+  get #deciders(): readonly Voter[] {
+    return this.#witness.isAlone ? [this.#self] : this.#voters;
   }
 
   get #self(): Voter {
@@ -242,7 +251,7 @@ export class QuorumPrimary extends Primary {
   #count(): void {
     const { store, mesh, timeoutMs } = this.parts;
     const own = { ...this.#self, first: 1, last: this.round };
-    const round = this.#backlog.get(committedRound(this.#voters, [own, ...this.#sessions.values()]));
+    const round = this.#backlog.get(committedRound(this.#deciders, [own, ...this.#sessions.values()]));
     if (round === undefined || round.number <= this.confirmed.reached) return;
     const wasOpen = this.isOpen;
     const provenMs = this.beganMs.get(round.number) ?? this.#provenMs;
@@ -293,12 +302,13 @@ export class QuorumPrimary extends Primary {
       slot,
       disk: standing?.disk ?? null,
       isDraining: standing?.isDraining === true,
-      isCaughtUp: (this.feeds.get(slot)?.provenMs ?? -Infinity) >= sinceMs,
+      isCaughtUp: this.provenMsOf(slot) >= sinceMs,
     }));
     const own = { ...this.#self, isDraining: wishes.isDraining, isCaughtUp: true };
     const next = nextVoters({ voters, votersMax, seats: [own, ...seats], primary: own.slot });
-    if (next === null) return;
-    log.info('changing the voters of the group', { voters: roster.namesOf(next) });
-    store.entries.amend({ voters: next });
+    const change = this.#witness.amendment(next);
+    if (change?.voters)
+      log.info('changing the voters of the group', { voters: roster.namesOf(change.voters) });
+    if (change !== null) store.entries.amend(change);
   }
 }

@@ -2,12 +2,15 @@
 import { compareEntries, type Voter } from '../../store/group-port.ts';
 import type { Standing } from '../messages.ts';
 import type { GroupParts } from '../parts.ts';
+import type { Witness } from '../witness/witness.ts';
 import { isQuorum, isVoter } from './voters.ts';
 
 export class QuorumView {
   readonly #parts: GroupParts;
+  readonly witness: Witness;
 
-  constructor(parts: GroupParts) {
+  constructor(parts: GroupParts, witness: Witness) {
+    this.witness = witness;
     this.#parts = parts;
   }
 
@@ -28,16 +31,18 @@ export class QuorumView {
   }
 
   get reachesQuorum(): boolean {
-    return isQuorum(this.electorate, [this.self, ...this.peers]);
+    return this.witness.isAlone || isQuorum(this.electorate, [this.self, ...this.peers]);
   }
 
   /**
    * Who elects the next primary. Two voters cannot commit the demotion of one whose disk is gone. But then the
-   * survivor holds every acknowledged write, unless a third member has been promoted without its knowledge.
+   * survivor holds every acknowledged write, unless a third member has been promoted without its knowledge, or a
+   * witness has let the other voter go on alone.
    */
   get electorate(): readonly Voter[] {
     const { store, roster } = this.#parts;
-    const { voters } = store.entries.lineage;
+    const { voters, witness = 0 } = store.entries.lineage;
+    if (witness !== 0) return voters;
     const other =
       voters.length === 2 && this.isVoter ? voters.find(({ slot }) => slot !== this.self.slot) : null;
     if (other == null || roster.fellows.some(({ slot }) => slot !== other.slot)) return voters;
@@ -51,7 +56,7 @@ export class QuorumView {
     const { generation = 0 } = store.history.state!;
     if (roster.inReach.some(({ standing }) => standing === null))
       return 'this replica has not heard all members since its start; try again in a few seconds';
-    if (store.entries.isUsed && isQuorum(this.electorate, this.#electors))
+    if (this.witness.isAlone || (store.entries.isUsed && isQuorum(this.electorate, this.#electors)))
       return 'this replica reaches a quorum, so the group goes on by itself';
     const newer = roster.heard.filter(
       (other) => (other.generation - generation || compareEntries(other.entry, store.entries.last)) > 0,

@@ -10,9 +10,9 @@ export interface GroupListener {
   /**
    * A link has come up.
    * @param group that of the peer; '' if it has none
-   * @param knowsQuorums false if the peer runs 0.7.0 or earlier
+   * @param knowledge quorums came with 0.8.0, and witnesses with 0.9.0
    */
-  linked(slot: number, group: string, knowsQuorums: boolean): void;
+  linked(slot: number, group: string, knowledge: { knowsQuorums: boolean; knowsWitnesses: boolean }): void;
   unlinked(slot: number): void;
   /** @throws MalformedError */
   receive(slot: number, bytes: Uint8Array): void;
@@ -41,9 +41,9 @@ export class GroupLinks {
   }
 
   admitted(link: ActiveLink): void {
-    const { slot, group = '', revisions } = link.session.hello!;
+    const { slot, group = '', revisions, knowsWitnesses = false } = link.session.hello!;
     if (group !== '' && group === link.session.mine.group) this.#links.set(slot, link);
-    this.listener?.linked(slot, group, revisions !== undefined);
+    this.listener?.linked(slot, group, { knowsQuorums: revisions !== undefined, knowsWitnesses });
   }
 
   closed(session: Session): void {

@@ -9,6 +9,7 @@
  *     | if the member is in a group: the byte "G", and its name
  *     | if it offers compression: the byte "Z"
  *     | if it is in a group, from 0.8.0 on: the byte "Q", and 1 if it counts revisions by 1, otherwise 0
+ *     | if it is in a group, from 0.9.0 on: the byte "W"
  */
 import * as encoding from 'lib0/encoding';
 import * as decoding from 'lib0/decoding';
@@ -43,12 +44,15 @@ export interface Hello {
   readonly compresses?: boolean | undefined;
   /** Absent outside a group, and up to 0.7.0. */
   readonly revisions?: 'by one' | 'strides' | undefined;
+  /** Absent outside a group, and up to 0.8.0. */
+  readonly knowsWitnesses?: boolean;
 }
 
 const MAGIC = Uint8Array.of(0x45, 0x64, 0x53, 0x74);
 const GROUP_TAG = 0x47;
 const COMPRESSION_TAG = 0x5a;
 const QUORUM_TAG = 0x51;
+const WITNESS_TAG = 0x57;
 const MEMBER_ID_BYTES = 8;
 /** The first version with `continuedLog`. */
 const CONTINUES_VERSION = 2;
@@ -79,6 +83,7 @@ export function encodeHello(to: encoding.Encoder, hello: Hello): void {
   if (hello.compresses === true) encoding.writeUint8(to, COMPRESSION_TAG);
   if (hello.group && hello.revisions !== undefined)
     encoding.writeUint8Array(to, Uint8Array.of(QUORUM_TAG, Number(hello.revisions === 'by one')));
+  if (hello.group && hello.knowsWitnesses === true) encoding.writeUint8(to, WITNESS_TAG);
 }
 
 function readNumber(from: decoding.Decoder, below: number): number {
@@ -131,5 +136,6 @@ export function decodeHello(from: decoding.Decoder): Hello {
     ...(group === '' ? {} : { group }),
     ...(readTag(from, COMPRESSION_TAG) ? { compresses: true } : {}),
     ...(readTag(from, QUORUM_TAG) ? { revisions: readNumber(from, 2) === 1 ? 'by one' : 'strides' } : {}),
+    ...(readTag(from, WITNESS_TAG) ? { knowsWitnesses: true } : {}),
   };
 }

@@ -30,6 +30,7 @@ export class OwnHello {
       compresses: this.#options.compresses,
       group: this.#options.group ?? '',
       revisions: this.#options.countsByOne?.() === true ? 'by one' : 'strides',
+      knowsWitnesses: true,
       proof: new Uint8Array(0),
       continuedLog: membership?.continuedLog() ?? null,
     };

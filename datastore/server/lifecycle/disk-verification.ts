@@ -25,6 +25,8 @@ export interface DiskVerificationOptions {
   readonly peerBandwidths?: readonly PeerBandwidth[] | undefined;
   /** Whether the member with this name is likely to confirm within a few round trips. */
   readonly isInReach: (name: string) => boolean;
+  /** Whether a witness lets this replica lead its group, which therefore relies on this disk anyway. */
+  readonly isWitnessed?: () => boolean;
   /** Greets all peers again, to tell them which log this replica writes. */
   readonly reconnect: () => void;
 }
@@ -83,11 +85,16 @@ export class DiskVerification {
     this.updateVote();
   }
 
-  /** The replica may vote on the membership once a majority, itself included, has confirmed the disk. */
+  /**
+   * The replica may vote on the membership once a majority, itself included, has confirmed the disk. Of two
+   * members, a witness stands in for the other one. Otherwise a survivor that has restarted could admit no
+   * replacement.
+   */
   updateVote(): void {
     const { membership } = this.#store;
     const members = voters(membership.configuration).length;
-    const isUnconfirmed = this.#log !== null && (this.#confirmedBy.size + 1) * 2 <= members;
+    const isWitnessed = members === 2 && this.#options.isWitnessed?.() === true;
+    const isUnconfirmed = this.#log !== null && !isWitnessed && (this.#confirmedBy.size + 1) * 2 <= members;
     membership.mayNotVote = isUnconfirmed || this.#isStale;
   }
 

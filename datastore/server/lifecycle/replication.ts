@@ -109,7 +109,10 @@ export class Replication implements Service {
     const reconnect = (): void => this.gossip.reconnect();
     const { peerBandwidths } = settings;
     const isInReach = (name: string): boolean => this.gossip.isInReach(name);
-    this.#verification = new DiskVerification({ store, clock, log, peerBandwidths, reconnect, isInReach });
+    this.#verification = new DiskVerification({
+      ...{ store, clock, log, peerBandwidths, reconnect, isInReach },
+      isWitnessed: () => Boolean(store.entries.lineage.witness) && this.group?.primary?.isOpen === true,
+    });
     this.#salvage = new Salvage({
       ...{ host, dataDir: settings.dataDir, store, log },
       fateOfTail: (generation) => (this.group === null ? 'merge' : this.group.quorum.fateOfTail(generation)),

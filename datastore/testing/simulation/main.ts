@@ -12,7 +12,8 @@
  * runs one seed. With --trace it prints everything that happens.
  *
  * In about half of the seeds the replicas form groups, and clients check that each is one etcd
- * (groups/run.ts). With --groups they do so in all seeds, and with --plant or --earlier in none.
+ * (groups/run.ts). With --groups they do so in all seeds, and with --plant or --earlier in none. With
+ * --witnesses, every seed has a group with a witness.
  *
  * With --earlier DIR, most replicas start with the release in that checkout, and are upgraded during the run.
  * With --earlier rules, that release is this one with another merge table or other merge rules.
@@ -48,6 +49,7 @@ interface Variant {
   /** A checkout of an earlier release. */
   readonly earlier: string | undefined;
   readonly groups: boolean;
+  readonly witnesses: boolean;
 }
 
 type Runner = (seed: number, options?: Pick<RunOptions, 'print'>) => Promise<RunResult>;
@@ -57,9 +59,10 @@ const programOf = async (earlier: string): Promise<Program> =>
 
 const hasGroups = (seed: number): boolean => new SimRandom(seed).fork('groups').chance(0.5);
 
-async function runnerFor({ plant, earlier, groups }: Variant): Promise<Runner> {
-  if (groups && (plant ?? earlier) !== undefined)
-    throw new Error('--groups takes neither --plant nor --earlier');
+async function runnerFor({ plant, earlier, groups, witnesses }: Variant): Promise<Runner> {
+  if ((groups || witnesses) && (plant ?? earlier) !== undefined)
+    throw new Error('--groups and --witnesses take neither --plant nor --earlier');
+  if (witnesses) return (seed, options) => runGroupSeed(seed, { ...options, plan: { witness: true } });
   if (groups) return runGroupSeed;
   if ((plant ?? earlier) === undefined)
     return (seed, options) => (hasGroups(seed) ? runGroupSeed : runSeed)(seed, options);
@@ -150,9 +153,15 @@ if (isMainThread) {
       plant: { type: 'string' },
       earlier: { type: 'string' },
       groups: { type: 'boolean', default: false },
+      witnesses: { type: 'boolean', default: false },
     },
   });
-  const variant = { plant: values.plant, earlier: values.earlier, groups: values.groups };
+  const variant = {
+    plant: values.plant,
+    earlier: values.earlier,
+    groups: values.groups,
+    witnesses: values.witnesses,
+  };
   // Errors in the options are reported once, and not by each worker.
   const run = await runnerFor(variant);
   process.exitCode =

@@ -2,6 +2,7 @@
  * One machine of a simulated cluster: a disk, and the process that runs on it now. Faults can kill the
  * process, or destroy, restore and clone the disk.
  */
+import type { WitnessKey } from '../../../base/witness-key.ts';
 import type { Conflict } from '../../../kv/keyspace/conflict.ts';
 import { RemovedError, StaleDataError } from '../../../server/lifecycle/errors.ts';
 import type { Configuration } from '../../../replication/membership/configuration.ts';
@@ -66,6 +67,8 @@ export class SimNode {
   isGrouped = false;
   /** Further flags that it gets then. */
   groupFlags: readonly string[] = [];
+  /** Gives a process its witness. */
+  witnessFor: ((process: SimProcess) => WitnessKey | undefined) | null = null;
   /** If not, the run fails when the replica finds that it was removed. */
   mayBeRemoved = true;
   readonly #simulation: Simulation;
@@ -418,6 +421,7 @@ export class SimNode {
         onConflict,
         onFatal: (error) => this.#storeFailed(process, error),
       },
+      witness: this.witnessFor?.(process),
       stale: cause instanceof StaleDataError ? cause : null,
       discard: cause instanceof TailError ? cause.discard : undefined,
       onStore: (store) => this.#storeOpened(process, store),

@@ -1,4 +1,5 @@
 /** One run of the whole program on a simulated machine, from its flags to its gRPC server. */
+import type { WitnessKey } from '../../../base/witness-key.ts';
 import type { Settings } from '../../../config/settings.ts';
 import type { Disk, Host, Network } from '../../../host/host.ts';
 import type { Logger } from '../../../host/log.ts';
@@ -35,6 +36,7 @@ export interface Launch extends Pick<Host, 'disk' | 'net' | 'random'> {
   readonly stale?: StaleDataError | null;
   /** What the last process has found that it must discard. */
   readonly discard?: Discard | undefined;
+  readonly witness?: WitnessKey | undefined;
   /** Called before the program uses its store. */
   onStore?(store: Store): void;
   /** Called with an error that ends the program, or with which a call has failed unexpectedly. */
@@ -127,6 +129,7 @@ export class SimProcess {
         ...command.settings,
         joining: joining || quarantined,
         discard: launch.discard,
+        witness: launch.witness,
         listenClientUrls: [],
         // The flag takes only IP addresses, and the simulated network has only names.
         listenPeerUrls: [{ ...listenPeerUrls[0]!, url: peerUrl(launch.host) }],

@@ -75,6 +75,13 @@ export const FAULTS = {
     machine.start();
   },
 
+  /** The rest of the group must take writes before the machine returns. */
+  async longOutage(world, machine) {
+    machine.kill('power');
+    await new Client(world, HOME, 'rest').insist('put', { key: Buffer.from('filler') });
+    machine.start();
+  },
+
   async crashAtDiskCall(world, machine) {
     crashAtDiskCall(machine, world.random);
     await untilEnded(world, machine);
@@ -247,7 +254,9 @@ export function possibleFaults(world: World): FaultName[] {
   ];
   // Two replicas without their link are a split group.
   if (size > 2) names.push('cutLink', 'cutLink', 'leave', 'loseDisk', 'restoreDisk');
-  if (size >= 3 && world.hasQuorum) names.push(...Array<FaultName>(8).fill('isolate'));
+  const hasWitness = world.plan.witness && world.hasQuorum;
+  if (hasWitness) names.push('cutLink', 'cutLink', 'loseDisk', 'loseDisk', 'longOutage', 'longOutage');
+  if (hasWitness || (size >= 3 && world.hasQuorum)) names.push(...Array<FaultName>(8).fill('isolate'));
   names.push(world.sites.length > 1 ? 'crashFarAway' : 'blackout');
   // After a partition, the eviction of a pod is refused for a while.
   if (world.sites.length > 1 && world.apartAtMs === -Infinity)
@@ -299,6 +308,7 @@ export async function storm(world: World): Promise<void> {
 export async function endStorm(world: World): Promise<void> {
   const { machines } = world;
   world.connectAll();
+  world.witness.mend();
   for (const machine of machines) {
     mendDisk(machine);
     revive(world, machine);

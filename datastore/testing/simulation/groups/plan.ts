@@ -23,6 +23,8 @@ export interface Plan extends Pick<SimOptions, 'engine' | 'smallLimits'> {
   readonly quorum: 'never' | 'at once' | 'later';
   /** `--group-voters`; 0 for the default. */
   readonly voters: number;
+  /** Whether the first site has a witness while it has a quorum. */
+  readonly witness: boolean;
   /** Further flags of all replicas. */
   readonly flags: readonly string[];
 }
@@ -30,7 +32,15 @@ export interface Plan extends Pick<SimOptions, 'engine' | 'smallLimits'> {
 /** With it, a new group gets a quorum by itself. */
 export const NEEDS_SECOND = '--write-acks=2';
 
-export function drawPlan(random: SimRandom): Plan {
+export function drawPlan(random: SimRandom, fixed: Partial<Plan>): Plan {
+  const plan = drawWithoutWitness(random);
+  if (!(fixed.witness ?? (fixed.sites === undefined && random.chance(0.25)))) return { ...plan, ...fixed };
+  const sites = random.pick([[1], [2], [2], [2], [2], [2], [2], [3], [2, 1]]);
+  const quorum = plan.quorum === 'later' ? 'later' : 'at once';
+  return { ...plan, sites, quorum, storm: false, flags: [], ...fixed, witness: true, voters: 2 };
+}
+
+function drawWithoutWitness(random: SimRandom): Plan {
   const quorum = random.pick(['never', 'never', 'at once', 'at once', 'at once', 'later'] as const);
   const sites = random.pick(
     quorum === 'never'
@@ -40,6 +50,7 @@ export function drawPlan(random: SimRandom): Plan {
   return {
     sites,
     quorum,
+    witness: false,
     voters: quorum === 'never' ? 0 : random.pick([0, 0, 0, 3]),
     distanceMs: 5 + random.below(100),
     electionTimeoutMs: random.pick([1_000, 1_000, 2_000]),

@@ -59,9 +59,29 @@ const STEPS = {
   },
 } satisfies Record<string, Step>;
 
+const WITNESS_STEPS = {
+  loseUplink: ({ witness }, machine) => void witness.unreachableFrom.add(machine),
+  disturbUplinks: ({ witness, random }) => void (witness.trouble = random.pick([0.1, 0.3, 0.6])),
+  mendUplinks: ({ witness }) => witness.mend(),
+  restoreWitness: ({ witness, random }) => witness.restore(random.pick(witness.backups)),
+  /** Interrupts the next change of the key, before its writer has heard of it. */
+  async interruptWitness(world, machine) {
+    const { witness, random } = world;
+    const [{ value }, endMs] = [witness, world.nowMs + 3 * world.plan.electionTimeoutMs];
+    STEPS[random.pick(['split', 'heal', 'heal'] as const)](world, machine);
+    while (witness.value === value && world.nowMs < endMs) await world.sleep(20);
+    const next = random.pick(['split', 'heal', 'reboot'] as const);
+    if (machine.process !== null) STEPS[next](world, machine);
+  },
+} satisfies Record<string, Step>;
+
 /** One kind in each storm: a lost disk beside a drain could leave too few voters for good. */
 const CHANGES = {
-  loseDisk(_, machine) {
+  loseDisk(world, machine) {
+    // Of two disks, one is spare only while the other goes on alone.
+    const isAlone = (other: SimNode): boolean =>
+      other !== machine && other.process?.replication?.group?.quorum.witness.isAlone === true;
+    if (world.plan.witness && !world.machines.some(isAlone)) return;
     machine.loseDisk();
     machine.start();
   },
@@ -89,21 +109,27 @@ const LIKELY: readonly (keyof typeof STEPS)[] = [
 export async function quorumStorm(world: World): Promise<void> {
   const { random, trace, plan, counters } = world;
   await steady(world);
-  const hasSpareVoter = world.primary()!.parts!.replication.group!.status.voters!.length >= 3;
+  const hasSpareVoter = plan.witness || world.primary()!.parts!.replication.group!.status.voters!.length >= 3;
   const change = random.pick([null, 'drain', 'join', hasSpareVoter ? 'loseDisk' : null] as const);
+  const usual = [...Object.keys(STEPS), ...LIKELY, ...(plan.witness ? Object.keys(WITNESS_STEPS) : [])]
+    // A lost disk and a restored witness are two of three.
+    .filter((name) => change !== 'loseDisk' || name !== 'restoreWitness');
+  if (plan.witness) world.witness.trouble = random.pick([0, 0.1, 0.3]);
   let changesLeft = change === null ? 0 : change === 'loseDisk' ? 1 : 2;
   world.apartAtMs = world.sites.length > 1 ? Infinity : world.apartAtMs;
-  for (let steps = 4 + random.below(9); steps > 0; steps--) {
+  for (let steps = 4 + random.below(plan.witness ? 20 : 9); steps > 0; steps--) {
     await amidCalls(world);
     const isChange = changesLeft > 0 && random.chance(0.3);
     const anyone = random.pick(isChange ? world.at(HOME) : world.machines);
     const machine = (random.chance(0.5) ? world.primary() : undefined) ?? anyone;
-    const name = isChange ? change! : random.pick([...(Object.keys(STEPS) as typeof LIKELY), ...LIKELY]);
+    const name = isChange
+      ? change!
+      : random.pick(usual as (keyof typeof STEPS | keyof typeof WITNESS_STEPS)[]);
     const isRunning = machine.process?.scheduler.isPaused === false;
     trace.add(machine.name, `storm: ${isRunning ? name : 'revive'}`);
     counters.add(`fault quorum ${isRunning ? name : 'revive'}`);
     if (isRunning && isChange) changesLeft--;
-    const step: Step = isRunning ? { ...STEPS, ...CHANGES }[name] : revive;
+    const step: Step = isRunning ? { ...STEPS, ...WITNESS_STEPS, ...CHANGES }[name] : revive;
     await step(world, machine);
     await world.sleep(random.float() * random.pick([0.01, 0.05, 1, 2.5]) * plan.electionTimeoutMs);
   }

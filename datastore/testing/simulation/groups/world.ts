@@ -7,7 +7,9 @@ import type { SimNode } from '../cluster/node.ts';
 import { defaultOptions, type SimOptions } from '../cluster/options.ts';
 import { noBug } from '../cluster/planted-bug.ts';
 import type { Counters } from '../counters.ts';
+import { checkWitness } from './checks/witness.ts';
 import { drawPlan, NEEDS_SECOND, type Plan } from './plan.ts';
+import { SimWitness } from './witness.ts';
 
 /** The site that is always a group, and whose clients check every answer. */
 export const HOME = 'a';
@@ -23,6 +25,7 @@ export class World extends SimCluster {
   apartAtMs = -Infinity;
   /** `--without-quorum` of the machines that start from now on. */
   withoutQuorum: 'stop' | 'continue' | '';
+  readonly witness = new SimWitness(this, () => this.#checkWitness());
   #names = 0;
   #rushEndsMs = 0;
   readonly #thinkers = new Set<() => void>();
@@ -37,7 +40,8 @@ export class World extends SimCluster {
     const random = new SimRandom(seed).fork('links');
     const path = { delayMs: 0.1 + random.float(), jitterMs: random.pick([0.2, 2, 10]) };
     super({ seed, counters, print, bug: noBug, path, hasGroups: true }, 0);
-    this.plan = { ...drawPlan(this.random.fork('plan')), ...fixed };
+    this.plan = drawPlan(this.random.fork('plan'), fixed);
+    if (this.plan.witness) this.#keepCheckingWitness();
     this.withoutQuorum = this.plan.quorum === 'at once' ? 'stop' : '';
     this.trace.add('run', JSON.stringify(this.plan));
     const { engine, smallLimits, electionTimeoutMs, flags, sites } = this.plan;
@@ -88,6 +92,11 @@ export class World extends SimCluster {
     const machine = this.add({ name, slot, host: name, site, initial: new Map(), joining });
     machine.mayBeRemoved = false;
     machine.groupFlags = this.groupFlags;
+    if (this.plan.witness && site === HOME)
+      machine.witnessFor = (process) =>
+        machine.groupFlags.includes('--without-quorum=stop')
+          ? this.witness.keyFor(machine, process)
+          : undefined;
     this.#listMembers();
     const far = { delayMs: this.plan.distanceMs };
     for (const other of this.machines) {
@@ -101,6 +110,21 @@ export class World extends SimCluster {
   override nodeLeft(node: SimNode): void {
     super.nodeLeft(node);
     this.#listMembers();
+  }
+
+  #checkWitness(): void {
+    try {
+      checkWitness(this.at(HOME), this.witness.value);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  #keepCheckingWitness(): void {
+    this.clock.after(50, () => {
+      this.#checkWitness();
+      this.#keepCheckingWitness();
+    });
   }
 
   #listMembers(): void {
@@ -192,7 +216,9 @@ export class World extends SimCluster {
     const hasItsKind =
       mates.some(({ groupFlags }) => groupFlags.join() !== this.groupFlags.join()) ||
       (this.hasQuorum
-        ? status.voters?.length === voters && parts.store.entries.isSteady
+        ? status.voters?.length === voters &&
+          parts.store.entries.isSteady &&
+          (voters === 1 || !status.witness?.problem)
         : status.kind === 'merging');
     const isWhole =
       hasItsKind &&
