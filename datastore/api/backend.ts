@@ -54,7 +54,10 @@ export interface ClusterOperations {
   readonly memberId: bigint;
   /** @param linearizable the client asks for the newest configuration; a replica returns the one it has */
   members(linearizable: boolean): readonly ListedMember[] | Promise<readonly ListedMember[]>;
-  add(peerURLs: readonly string[]): Promise<{ member: ListedMember; members: readonly ListedMember[] }>;
+  add(
+    peerURLs: readonly string[],
+    isLearner: boolean,
+  ): Promise<{ member: ListedMember; members: readonly ListedMember[] }>;
   remove(id: bigint): Promise<readonly ListedMember[]>;
   update(id: bigint, peerURLs: readonly string[]): Promise<readonly ListedMember[]>;
   promote(id: bigint): Promise<readonly ListedMember[]>;

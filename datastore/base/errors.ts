@@ -140,6 +140,11 @@ export const errMemberNotEnoughStarted = error(
   're-configuration failed due to not enough started members',
 );
 export const errMemberNotLearner = error(Code.FAILED_PRECONDITION, 'can only promote a learner member');
+export const errLearnerNotReady = error(
+  Code.FAILED_PRECONDITION,
+  'can only promote a learner member which is in sync with leader',
+);
+export const errUnhealthy = error(Code.UNAVAILABLE, 'unhealthy cluster');
 export const errNoLeader = error(Code.UNAVAILABLE, 'no leader');
 export const errNotLeader = error(Code.FAILED_PRECONDITION, 'not leader');
 export const errLeaderChanged = error(Code.UNAVAILABLE, 'leader changed');

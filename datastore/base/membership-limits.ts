@@ -16,6 +16,10 @@ export const membershipLimits = {
   peer_urls_bytes: 2_048,
   /** How long a membership change is attempted. */
   membership_change_ms: 5_000,
+  /** For --strict-reconfig-check, a voter counts once it has been connected for this long, as in etcd. */
+  steady_voter_ms: 5_000,
+  /** How long adding or promoting a learner waits for the group to hear of it. */
+  learner_change_ms: 2_000,
   /** A member without a link that is silent for this long is removed without a drain. A few pulses. */
   removal_silence_ms: 3_000,
   /** How long a removal waits for the member's drain: rounds of anti-entropy, if there is no direct link. */

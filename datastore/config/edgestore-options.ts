@@ -169,6 +169,14 @@ export const edgestoreOptions = {
         How many members of a quorum group vote, at most. The others serve clients, but no write waits for
         them. 0 means ${groupLimits.voters}, or twice --write-acks minus 1 if that is more.`,
     },
+    strictReconfigCheck: {
+      name: 'strict-reconfig-check',
+      type: boolean,
+      default: 'true',
+      help: `
+        In a quorum group, refuse to add a member or to remove a running voter, unless the voters that have been
+        connected for ${limits.steady_voter_ms / 1_000} s would be a quorum afterwards.`,
+    },
     electionTimeoutMs: {
       name: 'election-timeout',
       type: goInteger({ min: -Number.MAX_SAFE_INTEGER }),

@@ -10,6 +10,7 @@ import { LinearizableKv } from '../kv/txn/linearizable-kv.ts';
 import { AdminAccess, readAdminToken } from './admin-access.ts';
 import { adminRoutes, type ClientConnections } from './admin-routes.ts';
 import type { LaggingMember } from './lifecycle/lagging-member.ts';
+import { MemberChanges } from './member-changes.ts';
 import { metricsHandler } from './replica-metrics.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 import { loggingSlowRequests } from './slow-requests.ts';
@@ -75,9 +76,7 @@ export function createClientApi(
   return api;
 }
 
-export function backendOf(
-  parts: Pick<ReplicaParts, 'settings' | 'store' | 'auth' | 'replication' | 'serving'>,
-): Backend {
+export function backendOf(parts: ReplicaParts): Backend {
   const { settings, store, auth, replication, serving } = parts;
   const { group } = replication;
   // In a group, the router has waited already.
@@ -94,7 +93,7 @@ export function backendOf(
     readBarrier,
     readDurable: store.readDurable,
     auth,
-    cluster: store.cluster,
+    cluster: new MemberChanges(parts),
     maintenance: store.maintenance,
     serving,
     group,

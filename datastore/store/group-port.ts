@@ -58,6 +58,8 @@ export interface MembersPort {
   publishedGroup(slot: number): string | null;
   /** Whether the store lists a member in this slot, evicted or not. */
   isListed(slot: number): boolean;
+  /** Whether the member in this slot was added as a learner, and has not been promoted. */
+  awaitsPromotion(slot: number): boolean;
   onChange(listener: () => void): void;
 }
 
@@ -119,7 +121,7 @@ export function groupPort(store: Store, room: FetchRoom, log: Logger): GroupPort
   };
 }
 
-const membersPort = ({ self, membership, groupSettings }: Store): MembersPort => ({
+const membersPort = ({ self, membership, groupSettings, cluster }: Store): MembersPort => ({
   self,
   others: () =>
     membership.configuration.members.filter(({ id, standing }) => id !== self.id && standing !== 'evicted'),
@@ -128,6 +130,10 @@ const membersPort = ({ self, membership, groupSettings }: Store): MembersPort =>
     membership.configuration.members.some((member) => member.slot === slot && member.standing === 'voting'),
   publishedGroup: (slot) => groupSettings.groupOf(slot),
   isListed: (slot) => membership.configuration.members.some((member) => member.slot === slot),
+  awaitsPromotion: (slot) =>
+    membership.configuration.members.some(
+      (member) => member.slot === slot && cluster.awaitsPromotion(member.id),
+    ),
   onChange: (listener) => membership.onChange(listener),
 });
 

@@ -1,6 +1,7 @@
 /**
  * etcd's Cluster service for one replica. The membership lists the members. Each of them publishes its name
  * and client URLs under a system key, `member/<id, hex>`, as etcd publishes a member's attributes.
+ * `learner/<id, hex>` exists from `member add --learner` in a quorum group until `member promote`.
  */
 import { errMemberNotFound, errMemberNotLearner } from '../base/errors.ts';
 import {
@@ -53,6 +54,7 @@ export interface SafeRemoval {
 }
 
 const PREFIX = 'member/';
+const learnerKey = (id: bigint): string => `learner/${id.toString(16)}`;
 
 /** Whether a write publishes the attributes of a member. */
 export const isPublication = ({ space, key }: Pick<Write, 'space' | 'key'>): boolean =>
@@ -110,7 +112,8 @@ export class Members {
     return this.#list(configuration).map((member) => {
       const slot = slots.get(member.id)!;
       const isInGroup = member.id === this.memberId || this.#isInGroup(slot);
-      return { ...member, isLearner: isInGroup ? !this.#isVoter(slot) : this.#mayBeLearner(member) };
+      const isLearner = isInGroup ? !this.#isVoter(slot) : member.isLearner || this.#mayBeLearner(member);
+      return { ...member, isLearner };
     });
   }
 
@@ -140,14 +143,30 @@ export class Members {
     return { name: newName, clientURLs, drainsOnRequest: true };
   }
 
-  /** Adds a member before its replica starts. It is no learner: it becomes a voter once it has caught up. */
+  /** Whether the member must get no vote in its quorum group, because it was added as a learner. */
+  awaitsPromotion(id: bigint): boolean {
+    return this.#space.get(learnerKey(id)) !== null;
+  }
+
+  async setAwaitsPromotion(id: bigint, awaits: boolean): Promise<void> {
+    if (awaits === this.awaitsPromotion(id)) return;
+    const value = awaits ? Buffer.from('1') : null;
+    await this.#commit([{ space: Space.system, key: learnerKey(id), value, lease: 0n }]);
+  }
+
+  /** Adds a member before its replica starts. */
   async add(
     peerURLs: readonly string[],
+    awaitsPromotion = false,
   ): Promise<{ member: ListedMember; members: readonly ListedMember[] }> {
     const id = this.#idOf(peerURLs);
-    const made = await this.#membership.propose(
-      adding({ id, name: '', slot: null, peerURLs: [...peerURLs].sort() }),
-    );
+    const change = adding({ id, name: '', slot: null, peerURLs: [...peerURLs].sort() });
+    if (awaitsPromotion !== this.awaitsPromotion(id)) {
+      // The id follows from the URLs, so a request that must fail could mark an existing member.
+      change(this.#membership.configuration);
+      await this.setAwaitsPromotion(id, awaitsPromotion);
+    }
+    const made = await this.#membership.propose(change);
     const members = this.#list(made);
     const member = members.find((m) => m.id === id);
     if (member === undefined) throw errMemberNotFound();
@@ -209,7 +228,7 @@ export class Members {
           name: published?.name ?? '',
           peerURLs,
           clientURLs: published?.clientURLs ?? [],
-          isLearner: false,
+          isLearner: this.awaitsPromotion(id),
         };
       })
       .sort((a, b) => (a.id < b.id ? -1 : 1));

@@ -7,6 +7,9 @@ import { type HttpHandler, type HttpResponse, sendError, sendJson, sendText } fr
 
 type HealthCheck = () => void;
 
+/** In a quorum group, this check also asks a quorum. */
+const LINEARIZABLE_READ = 'linearizable_read';
+
 /** Reads one key, because a range would visit deleted keys. Throws while the replica does not serve. */
 function readCheck({ kv, serving }: Backend): HealthCheck {
   return () => {
@@ -43,7 +46,7 @@ export function healthHandler(backend: Backend): HttpHandler {
         reason = `RANGE ERROR:${(error as Error).message}`;
       }
     }
-    // Monitoring reads this page. /readyz stays true, because Kubernetes must go on using the last member.
+    // Monitoring reads this page. /readyz stays true, so that Kubernetes uses a merging group's last member.
     if (reason === '' && !isSerializable) reason = backend.group?.majorityProblem ?? '';
     const asked = reason === '' && !isSerializable ? (backend.group?.askQuorum() ?? null) : null;
     if (asked === null) sendHealth(response, reason);
@@ -71,7 +74,7 @@ export function probeHandlers(backend: Backend, tlsProblem: () => string | null)
   const ready = new Map<string, HealthCheck>([
     ['data_corruption', noAlarm('CORRUPT')],
     ['serializable_read', read],
-    ['linearizable_read', linearizableCheck(backend)],
+    [LINEARIZABLE_READ, linearizableCheck(backend)],
     ['non_learner', () => {}],
     ['disk_space', failsWith(() => backend.maintenance.diskProblem())],
     ['certificates', failsWith(tlsProblem)],
@@ -85,34 +88,47 @@ export function probeHandlers(backend: Backend, tlsProblem: () => string | null)
     ['/livez', live],
     ['/readyz', ready],
   ] as const) {
-    handlers.set(path, probe(checks));
-    for (const [name, check] of checks) handlers.set(`${path}/${name}`, probe(new Map([[name, check]])));
+    handlers.set(path, probe(backend, checks));
+    for (const [name, check] of checks)
+      handlers.set(`${path}/${name}`, probe(backend, new Map([[name, check]])));
   }
   return handlers;
 }
 
-function probe(checks: ReadonlyMap<string, HealthCheck>): HttpHandler {
+/** @returns why the check fails; null if it passes */
+function problemOf(check: HealthCheck): string | null {
+  try {
+    check();
+    return null;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+function probe(backend: Backend, checks: ReadonlyMap<string, HealthCheck>): HttpHandler {
   return (_request, response, url) => {
     const excluded = new Set(url.searchParams.getAll('exclude'));
-    let report = '';
-    let failed = false;
-    for (const [name, check] of checks) {
-      if (excluded.has(name)) continue;
-      try {
-        check();
-        report += `[+]${name} ok\n`;
-      } catch (error) {
-        failed = true;
-        report += `[-]${name} failed: ${(error as Error).message}\n`;
-      }
-    }
-    if (failed) sendError(response, 503, report);
+    const problems = new Map<string, string | null>();
+    for (const [name, check] of checks) if (!excluded.has(name)) problems.set(name, problemOf(check));
+    const isVerbose = url.searchParams.has('verbose');
+    const asked = problems.get(LINEARIZABLE_READ) === null ? (backend.group?.askQuorum() ?? null) : null;
+    if (asked === null) sendProbe(response, problems, isVerbose);
     else
-      sendText(
-        response,
-        200,
-        'text/plain; charset=utf-8',
-        `${url.searchParams.has('verbose') ? report : ''}ok\n`,
+      asked.then(
+        (problem) => sendProbe(response, problems.set(LINEARIZABLE_READ, problem), isVerbose),
+        rethrowBug,
       );
   };
+}
+
+function sendProbe(
+  response: HttpResponse,
+  problems: ReadonlyMap<string, string | null>,
+  isVerbose: boolean,
+): void {
+  const report = [...problems]
+    .map(([name, problem]) => (problem === null ? `[+]${name} ok\n` : `[-]${name} failed: ${problem}\n`))
+    .join('');
+  if ([...problems.values()].some((problem) => problem !== null)) sendError(response, 503, report);
+  else sendText(response, 200, 'text/plain; charset=utf-8', `${isVerbose ? report : ''}ok\n`);
 }

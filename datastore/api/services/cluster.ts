@@ -16,12 +16,17 @@ export function clusterService(context: ServiceContext): Method[] {
     members: members.map(memberMessage),
   });
   return [
-    // kubeadm asks for a learner. Every new member is like one that promotes itself when it has caught up.
-    unary(service, 'MemberAdd', pb.MemberAddRequest, pb.MemberAddResponse, async ({ peerURLs }) => {
-      checkUrls(peerURLs);
-      const { member, members } = await cluster.add(peerURLs);
-      return { ...list(members), member: memberMessage(member) };
-    }),
+    unary(
+      service,
+      'MemberAdd',
+      pb.MemberAddRequest,
+      pb.MemberAddResponse,
+      async ({ peerURLs, isLearner }) => {
+        checkUrls(peerURLs);
+        const { member, members } = await cluster.add(peerURLs, isLearner);
+        return { ...list(members), member: memberMessage(member) };
+      },
+    ),
     unary(service, 'MemberRemove', pb.MemberRemoveRequest, pb.MemberRemoveResponse, async ({ ID }) =>
       list(await cluster.remove(ID)),
     ),

@@ -17,6 +17,8 @@ export interface Seat {
   readonly isDraining: boolean;
   /** It has lately confirmed an entry. That is true of the primary. */
   readonly isCaughtUp: boolean;
+  /** It was added as a learner, and nobody has promoted it. */
+  readonly awaitsPromotion?: boolean;
 }
 
 /** Whether the store has gone on without a voter's disk. */
@@ -47,6 +49,7 @@ export function nextVoters({ voters, votersMax, seats, primary }: VoterSituation
   const staying = voters.filter((voter) => !isDraining(voter)).length;
   const candidates = caughtUp
     .filter((member) => !isDraining(member) && !voters.some(({ slot }) => slot === member.slot))
+    .filter(({ slot }) => !seats.some((seat) => seat.slot === slot && seat.awaitsPromotion === true))
     .sort((a, b) => a.slot - b.slot);
   const steps = [
     ...voters.filter((voter) => isGone(voter, seats)).map(without),

@@ -315,6 +315,12 @@ export class Gossip {
     return this.#peers.linkedMember(memberId)?.link?.session.hello?.log ?? null;
   }
 
+  /** For how long the link to a member has existed; null: it has no link. */
+  connectedMs(memberId: bigint): number | null {
+    const openedMs = this.#peers.linkedMember(memberId)?.link?.session.openedMs;
+    return openedMs === undefined ? null : this.#options.clock.monotonicMs() - openedMs;
+  }
+
   /** Names of the connected members that support no protocol version as high as this one. */
   membersBelow(version: number): string[] {
     return this.#peers.below(version);
