@@ -694,6 +694,24 @@ tests:
               description: EdgeStore ns/a has had no ready primary for a minute. Requests that need it fail.
               runbook_url: https://edgestore.dev/docs/runbooks/EdgeStoreNoPrimary.md
 
+  - name: NoFailover, but not for a voter that restarts
+    interval: 1m
+    input_series:
+      - {
+          series: 'edgestore_group_no_failover{namespace="ns", job="j", instance="a-0"}',
+          values: '0 1 1 0 1x8',
+        }
+    alert_rule_test:
+      - { alertname: NoFailover, eval_time: 6m, exp_alerts: [] }
+      - alertname: NoFailover
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: ns, job: j, instance: a-0 }
+            exp_annotations:
+              summary: The next fault would stop a group that has a witness.
+              description: For 5 minutes, the group of ns/a-0 has lacked its witness or one of its two voters.
+              runbook_url: https://edgestore.dev/docs/runbooks/NoFailover.md
+
   - name: GroupSplit, but not for a member that restarts after a crash
     interval: 1m
     input_series:

@@ -87,6 +87,16 @@ export const alerts: readonly Alert[] = [
       'may have held the same lock. "edgestore status" says who and when.',
   },
   {
+    name: 'NoFailover',
+    severity: 'warning',
+    source: 'replicas',
+    for: '5m',
+    value: 'edgestore_group_no_failover',
+    condition: '== 1',
+    summary: 'The next fault would stop a group that has a witness.',
+    description: `For 5 minutes, the group of ${REPLICA} has lacked its witness or one of its two voters.`,
+  },
+  {
     name: 'ReplicationLagHigh',
     severity: 'warning',
     source: 'replicas',

@@ -47,7 +47,7 @@ export const overview: Dashboard = {
         number(
           'Replicas serving',
           'none',
-          'Replicas that serve clients. There is no quorum: one replica is enough.',
+          'Replicas that serve clients. A quorum group needs most of its voters.',
           // Without a value, Grafana would go on showing the last one.
           `sum(${SERVING}) or vector(0)`,
           { limits: [1, 0.5] },
@@ -123,6 +123,9 @@ export const overview: Dashboard = {
             '{{instance}}': sumOf('edgestore_group_recent_splits'),
           },
         ),
+        lines('No failover', 'none', '1 while the next fault would stop a group that has a witness.', {
+          '{{instance}}': sumOf('edgestore_group_no_failover'),
+        }),
       ],
     },
     {

@@ -35,6 +35,13 @@ const alarmTable = {
     remedy: 'Restore the network, or start or remove the member. Then check "edgestore conflicts".',
     runbook: 'docs/runbooks/GroupSplit.md',
   },
+  noFailover: {
+    meaning: `
+      This replica's group has a witness, but the next fault would stop it: the witness cannot be used, or a
+      voter is down or behind.`,
+    remedy: 'Mend the cause that "edgestore status" names. Until then, do not stop a voter.',
+    runbook: 'docs/runbooks/NoFailover.md',
+  },
   groupSettings: {
     meaning: `
       The members of this replica's group differ in --without-quorum, --group-voters, --write-acks or

@@ -33,3 +33,16 @@ test('a new group that waits for its members is not called a merging one, and ma
   expect(needlessOverride('a', waiting)).toBeNull();
   expect(needlessOverride('a', { ...OLD, primary: null })).toContain('merging group');
 });
+
+test('a witness has a line, which names the members that see it differently', () => {
+  const witness = { description: 'the hub', inReach: true, inSync: ['a', 'b'], problem: null };
+  const replicas = [
+    { name: 'a', group: { ...quorum('a', 'b'), witness } },
+    { name: 'b', group: { ...quorum('a', 'b'), witness: { ...witness, inReach: false, problem: 'down' } } },
+  ];
+  expect(groupLines(replicas)).toEqual([
+    'Group g is a quorum group. Voters: a, b.',
+    'Witness of group g: the hub. In sync: a, b. Either voter may fail. (As seen by a.)',
+    'Witness of group g: the hub (out of reach). In sync: a, b. The next fault would stop the group. (As seen by b.)',
+  ]);
+});

@@ -1,7 +1,7 @@
 /** What the commands, the page and the kubectl plugin say about a group. */
 import { printable } from '../base/printable.ts';
 import { oneLine, wrapText } from '../base/text.ts';
-import type { GroupKind, GroupStatus } from '../group/status.ts';
+import type { GroupKind, GroupStatus, WitnessStatus } from '../group/status.ts';
 
 const WIDTH = 100;
 
@@ -21,15 +21,30 @@ function groupSentence(group: GroupStatus): string | null {
     : `Group ${group.name} is a quorum group. Voters: ${group.voters?.join(', ') || 'not known yet'}.`;
 }
 
-/** The kind and the voters of each group. Where its members disagree, each line names those that say so. */
+/** The problem itself is among those of the replica. */
+function witnessSentence(group: string, { description, inReach, inSync, problem }: WitnessStatus): string {
+  return (
+    `Witness of group ${group}: ${description}${inReach ? '' : ' (out of reach)'}. ` +
+    `In sync: ${inSync.join(', ') || 'not known'}. ` +
+    (problem === null ? 'Either voter may fail.' : 'The next fault would stop the group.')
+  );
+}
+
+/** Kind, voters and witness of each group. Where its members disagree, each line names those that say so. */
 export function groupLines(
   replicas: readonly { readonly name: string; readonly group?: GroupStatus | null | undefined }[],
 ): string[] {
   const said = replicas.flatMap(({ name, group }) => {
-    const sentence = group ? groupSentence(group) : null;
-    return group && sentence !== null ? { name, group: group.name, sentence } : [];
+    if (!group) return [];
+    const sentences = [
+      groupSentence(group),
+      group.witness ? witnessSentence(group.name, group.witness) : null,
+    ];
+    return sentences.flatMap((sentence, line) =>
+      sentence === null ? [] : { name, topic: `${line} ${group.name}`, sentence },
+    );
   });
-  return [...Map.groupBy(said, ({ group }) => group).values()].flatMap((members) => {
+  return [...Map.groupBy(said, ({ topic }) => topic).values()].flatMap((members) => {
     const views = Map.groupBy(members, ({ sentence }) => sentence);
     return [...views].map(([sentence, sayers]) =>
       printable(

@@ -17,6 +17,7 @@ import {
   podName,
 } from './names.ts';
 import { withoutQuorumOf, type LiveGroup } from './quorum.ts';
+import { witnessParts } from './witness.ts';
 
 const POD = '$(POD_NAME)';
 
@@ -96,6 +97,7 @@ export function replicaArguments(
     `--flush-timeout=${Math.floor(spec.terminationGracePeriodSeconds * FLUSH_SHARE)}s`,
     // Not a variable: an image without groups must refuse to start, not serve alone behind the group's Service.
     ...(spec.group === undefined ? [] : [`--group=${spec.group}`]),
+    ...witnessParts(spec).args,
     ...tlsArgs(store),
     `--auto-compaction-mode=${spec.compaction.mode}`,
     `--auto-compaction-retention=${spec.compaction.retention}`,

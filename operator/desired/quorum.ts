@@ -24,6 +24,7 @@ export function withoutQuorumOf(
 ): EdgeStoreSpec['withoutQuorum'] {
   const { group, withoutQuorum, writeAcks, autoscaling } = spec;
   if (group === undefined) return undefined;
+  if (spec.witness !== undefined) return 'stop';
   if (withoutQuorum !== undefined) return withoutQuorum;
   // A replica refuses to start with both a flag and its variable.
   if (spec.extraArgs?.some((arg) => /^--(without-quorum|group-voters)/.test(arg))) return undefined;
@@ -37,7 +38,8 @@ export function withoutQuorumOf(
 }
 
 /** How many replicas of a quorum group vote, at most. */
-export function votersOf({ voters, autoscaling, writeAcks }: EdgeStoreSpec): number {
+export function votersOf({ voters, autoscaling, writeAcks, witness }: EdgeStoreSpec): number {
+  if (witness !== undefined) return 2;
   const isElastic = autoscaling !== undefined && autoscaling.minReplicas < groupLimits.voters;
   const byDefault = Math.max(isElastic ? AUTOSCALED_VOTERS : groupLimits.voters, 2 * writeAcks - 1);
   return voters ?? Math.min(byDefault, groupLimits.voters_max);

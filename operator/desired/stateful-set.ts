@@ -33,6 +33,7 @@ import {
   peersConfigMapName,
   selectorLabels,
 } from './names.ts';
+import { WITNESS_LABEL, witnessHash, witnessParts } from './witness.ts';
 
 /** Defined by the image (hack/image). */
 const USER = 65532;
@@ -136,6 +137,7 @@ function environment(store: EdgeStore, host: string): Plain<V1EnvVar>[] {
           { name: 'ETCDCTL_KEY', value: file('tls.key') },
         ]),
     ...fleetParts(store.spec).env,
+    ...witnessParts(store.spec).env,
   ];
 }
 
@@ -238,6 +240,7 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
           { name: 'admin-token', mountPath: '/etc/edgestore/admin', readOnly: true },
           ...tls.mounts,
           ...fleetParts(spec).mounts,
+          ...witnessParts(spec).mounts,
         ],
       },
     ],
@@ -246,6 +249,7 @@ function podSpec(input: PodTemplateInput): Plain<V1PodSpec> {
       ...tls.volumes,
       // Optional, because a site must start without its hub, and needs the token only once.
       ...fleetParts(spec).volumes,
+      ...witnessParts(spec).volumes,
     ],
   };
 }
@@ -266,11 +270,17 @@ export function podTemplate(input: PodTemplateInput): Plain<Required<V1PodTempla
     },
   } = input;
   const { metadata, spec: changes = {} } = spec.podTemplate ?? {};
+  const witness = witnessHash(spec);
   const annotations = { ...spec.podAnnotations, ...metadata?.annotations };
   return {
     metadata: {
       // The StatefulSet selects the pods by the labels of the operator, so they take precedence.
-      labels: { ...spec.podLabels, ...metadata?.labels, ...labelsOf(name) },
+      labels: {
+        ...spec.podLabels,
+        ...metadata?.labels,
+        ...labelsOf(name),
+        ...(witness === undefined ? {} : { [WITNESS_LABEL]: witness }),
+      },
       ...(Object.keys(annotations).length === 0 && spec.podAnnotations === undefined ? {} : { annotations }),
     },
     spec: mergeFields(podSpec(input), changes),

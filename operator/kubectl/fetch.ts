@@ -148,6 +148,7 @@ export async function fetchStores(
         ...(status?.group === undefined ? {} : { group: status.group }),
         ...(status?.groupKind === undefined ? {} : { groupKind: status.groupKind }),
         ...(status?.voters === undefined ? {} : { voters: status.voters }),
+        ...(status?.witness === undefined ? {} : { witness: status.witness }),
         ...(status?.phase === undefined ? {} : { phase: status.phase }),
         ...(status?.clusterId === undefined ? {} : { clusterId: status.clusterId }),
         ...(status?.drain === undefined ? {} : { draining: status.drain.pod }),

@@ -117,3 +117,8 @@ test('a status that the operator has not kept up to date is not shown as Ready',
   );
   expect(isHealthy(outdated)).toBe(false);
 });
+
+test('the witness has a line', () =>
+  expect(storesText([{ ...store, witness: { inSync: ['shop-0'], problem: 'shop-1 is behind' } }])).toContain(
+    'In sync at the witness: shop-0. No failover: shop-1 is behind',
+  ));

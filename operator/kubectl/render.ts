@@ -1,4 +1,5 @@
 /** Formats the status of EdgeStores as text. */
+import { printable } from '../../datastore/base/printable.ts';
 import { alarmParagraphs } from '../../datastore/cli/alarm-text.ts';
 import { maxLagSeconds } from '../../datastore/cli/figures.ts';
 import { lagHeading, lagTable } from '../../datastore/cli/lag.ts';
@@ -39,6 +40,12 @@ function replicaRow(store: StoreSummary, replica: ReplicaSummary): string[] {
   ];
 }
 
+const witnessText = ({ inSync, problem }: NonNullable<StoreSummary['witness']>): string =>
+  printable(
+    `In sync at the witness: ${inSync.join(', ') || 'not known'}. ` +
+      (problem === undefined ? 'Either voter may fail.' : `No failover: ${problem}`),
+  );
+
 function storeText(store: StoreSummary): string {
   const { namespace, name, phase, ready, desired, clusterId, conditions, replicas } = store;
   const primary = store.primaryNote ?? (store.primary && `primary ${store.primary}`);
@@ -54,6 +61,7 @@ function storeText(store: StoreSummary): string {
     ...(store.backup === undefined ? [] : [`last backup: ${store.backup.lastSuccessTime ?? 'none'}`]),
   ];
   const parts = [`${namespace}/${name}: ${summary.join(', ')}`];
+  if (store.witness !== undefined) parts.push(witnessText(store.witness));
   if (conditions.length > 0)
     parts.push(
       textTable(

@@ -16,14 +16,16 @@ function setUp(...ready: readonly (boolean | null)[]) {
   const claims = ready.map((is, slot) => ({
     metadata: { name: `data-shop-${slot}`, uid: is === null ? 'new' : `v${slot}` },
   }));
+  const status = { replicaStatus };
   api.answer = ({ method, path }) => {
     if (path.endsWith('/edgestores/shop'))
-      return edgestore({}, { replicaStatus } as unknown as EdgeStoreStatus) as unknown as KubeObject;
+      return edgestore({}, status as unknown as EdgeStoreStatus) as unknown as KubeObject;
     if (method === 'GET') return { metadata: { name: '' }, items: path.endsWith('/pods') ? pods : claims };
     if (path.endsWith('/pods/shop-1')) throw notFound();
     return { metadata: { name: '' } };
   };
   return {
+    status,
     repair: (pod: string, force = false) => repairReplica(api, 'edge', pod, force),
     deleted: () => api.calls.filter(({ method }) => method === 'DELETE').map(({ path }) => path),
   };
@@ -48,4 +50,11 @@ test('refuses to delete the last data, or a replica that is ready', async () => 
   expect(deleted()).toEqual([]);
   await repair('shop-1', true);
   expect(deleted()).toHaveLength(2);
+});
+
+test('refuses to delete the only volume that the witness names', async () => {
+  const { repair, status } = setUp(true, true);
+  Object.assign(status, { voters: ['shop-0', 'shop-1'], witness: { inSync: ['shop-0'] } });
+  await expect(repair('shop-0', true)).rejects.toThrow('the witness lets only shop-0 go on');
+  expect(await repair('shop-1', true)).toContain('deleted shop-1');
 });

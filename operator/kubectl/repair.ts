@@ -62,6 +62,10 @@ export async function repairReplica(
           ? '. If another one only lacks a quorum, first run "kubectl edgestore group continue" for that'
           : ''),
     );
+  if (store.status?.witness?.inSync.join() === pod && store.status.voters?.includes(pod) === true)
+    throw new RepairRefusal(
+      `the witness lets only ${pod} go on alone, so the group would stop without its volume`,
+    );
   const own = pods.get(pod);
   if (!force && own !== undefined && isReady(own))
     throw new RepairRefusal(

@@ -1,6 +1,6 @@
 /** What the plugin knows of a store and its replicas. */
 import type { ReplicaFigures } from '../../datastore/cli/figures.ts';
-import type { BackupOverview, Condition, LagBucket } from '../resource/status.ts';
+import type { BackupOverview, Condition, EdgeStoreStatus, LagBucket } from '../resource/status.ts';
 
 export interface ReplicaSummary extends Partial<ReplicaFigures> {
   readonly pod: string;
@@ -31,6 +31,7 @@ export interface StoreSummary {
   readonly group?: string;
   readonly groupKind?: string;
   readonly voters?: readonly string[];
+  readonly witness?: EdgeStoreStatus['witness'];
   readonly clusterId?: string;
   /** The pod that is being removed. */
   readonly draining?: string;

@@ -4,6 +4,7 @@ import type { ObjectWriter } from '../apply/object-writer.ts';
 import { kinds } from '../desired/kinds.ts';
 import { CONTAINER, ordinalOf, podName } from '../desired/names.ts';
 import { WITHOUT_QUORUM_VARIABLE, type LiveGroup } from '../desired/quorum.ts';
+import { WITNESS_LABEL, witnessHash } from '../desired/witness.ts';
 import {
   TEMPLATE_ANNOTATION,
   statefulSet,
@@ -18,7 +19,7 @@ import type { KubeObject } from '../runtime/objects.ts';
 import type { PendingEvent, Problem } from '../scale/plan.ts';
 import { planRollout, type Rollout, type RolloutInput } from '../scale/rollout.ts';
 import { hasCaughtUp } from '../replica/lag.ts';
-import { lacksQuorum } from '../replica/group.ts';
+import { lacksQuorum, reportedWitness } from '../replica/group.ts';
 import { isReady, podProblem } from '../status/pod.ts';
 
 /** Settings of the operator that end up in the pod template. */
@@ -107,6 +108,7 @@ export async function writeStatefulSet(
     liveGroup: live?.group,
   });
   const allReports = [...reports.values()];
+  const witness = reportedWitness(allReports);
   const rollout = planRollout({
     templateChanges: live !== null && live.template !== templateHash(input(0)),
     live: live?.rollout ?? null,
@@ -120,8 +122,11 @@ export async function writeStatefulSet(
         caughtUp: hasCaughtUp(pod.metadata.name, allReports),
         lacksQuorum: lacksQuorum(reports.get(ordinal)),
         isFailing: podProblem(pod, null, nowMs) !== null,
+        isOnlyInSync: witness?.inReach === true && witness.inSync.join() === pod.metadata.name,
+        changesWitness: pod.metadata.labels?.[WITNESS_LABEL] !== witnessHash(spec),
       })),
     voters: (store.status?.voters ?? []).flatMap((name) => ordinalOf(name) ?? []),
+    witnessProblem: spec.witness === undefined ? undefined : (witness?.problem ?? undefined),
     draining,
     hasDeletedClaim,
     wasUpdating: wasUpdating(store),

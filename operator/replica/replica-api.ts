@@ -19,6 +19,14 @@ export interface MemberReport {
   readonly standing: 'voting' | 'added' | 'evicted';
 }
 
+export interface WitnessReport {
+  readonly inReach: boolean;
+  /** The names of the members that may go on alone. */
+  readonly inSync: readonly string[];
+  /** Why the next fault would stop the group; null if either voter may fail. */
+  readonly problem: string | null;
+}
+
 /** A replica's view of its group. */
 export interface GroupReport {
   readonly name: string;
@@ -34,6 +42,7 @@ export interface GroupReport {
   /** Names. Only in a quorum group, where `hasMajority` counts these. */
   readonly voters?: readonly string[];
   readonly hasMajority?: boolean;
+  readonly witness?: WitnessReport;
 }
 
 /** What the clients of a replica have asked of it since it started. */

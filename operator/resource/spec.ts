@@ -28,6 +28,7 @@ import { podTemplate } from './spec/pod-template.ts';
 import { resources } from './spec/resources.ts';
 import { storage } from './spec/storage.ts';
 import { clientTls, peerTls } from './spec/tls.ts';
+import { witness, witnessRules } from './spec/witness.ts';
 
 const compaction = object(
   'Automatic compaction: how much history each replica keeps for watches and for reads at old revisions.',
@@ -52,7 +53,8 @@ const podDisruptionBudget = object(
     enabled: boolean('Whether to create the PodDisruptionBudget. Defaults to true.', { default: true }),
     maxUnavailable: optional(
       intOrPercent(
-        'Number or percentage of replicas that may be unavailable during an eviction. Defaults to 1.',
+        `Number or percentage of replicas that may be unavailable during an eviction. Defaults to 1, or to 0
+         while status.witness has a problem.`,
       ),
     ),
   },
@@ -109,6 +111,7 @@ export const specSchema = object(
         groupLimits.voters_max,
       ),
     ),
+    witness: optional(witness),
     autoscaling: optional(autoscaling),
     paused: boolean(
       `Whether to pause the operator for this EdgeStore: it only updates the status, and does not scale,
@@ -265,7 +268,8 @@ export const specSchema = object(
   {
     default: {},
     rules: [
-      ...['withoutQuorum', 'voters'].flatMap((name) => [
+      ...witnessRules,
+      ...['withoutQuorum', 'voters', 'witness'].flatMap((name) => [
         {
           rule: `!has(self.${name}) || has(self.group)`,
           message: `${name} needs group: without it, each replica writes alone`,

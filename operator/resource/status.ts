@@ -253,6 +253,12 @@ const statusFields = {
   voters: optional(
     list('The replicas that vote in a quorum group.', text('Name of a pod.'), { maxItems: 256 }),
   ),
+  witness: optional(
+    object('What the voters say about their witness.', {
+      inSync: list('The replicas that may go on alone.', text('Name of a pod.'), { maxItems: 256 }),
+      problem: optional(text('Why the next fault would stop the group. Unset if either voter may fail.')),
+    }),
+  ),
   drain: optional(drain),
   bootstrap: optional(bootstrap),
   backup: optional(backup),

@@ -186,6 +186,11 @@ describe('a survivor without a quorum', () => {
     expect(plan({ ...survivor([0, 1, 2]), pods, replaceAfterMs: 1 })).toEqual(nothing);
     expect(plan({ ...survivor([0, 1]), pods, replaceAfterMs: 1 }).action?.type).toBe('replace');
   });
+  test('is not enough if a witness may have let the other voter go on alone', () => {
+    const two = survivor([0, 1]);
+    two.reports.get(0).group.witness = { inReach: false, inSync: ['shop-0', 'shop-1'], problem: 'p' };
+    expect(plan({ ...two, pods, replaceAfterMs: 1 })).toEqual(nothing);
+  });
   test('removes the members whose disks are lost', () =>
     expect(
       plan({ ...survivor([0, 1], ['NO-MAJORITY']), pods, claims: withSecond(claim('new')) }).action,

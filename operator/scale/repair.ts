@@ -74,11 +74,12 @@ export function planRepair(input: RepairInput): RepairPlan {
   for (let ordinal = 0; ordinal < replicas; ordinal++) {
     const claim = input.claims.get(ordinal);
     // Without a quorum, a volume that may return can have acknowledged writes that the survivors lack,
-    // unless one of them is one of two voters.
+    // unless one of them is one of two voters, and no witness can have let the other go on alone.
     const isExpendable = survivors.some(
       ([other, { name, group }]) =>
         other !== ordinal &&
-        (claim?.lost === true || (group?.voters?.length === 2 && group.voters.includes(name))),
+        (claim?.lost === true ||
+          (group?.voters?.length === 2 && group.voters.includes(name) && group.witness === undefined)),
     );
     const cause = hasSource || isExpendable ? causeToReplace(input, ordinal) : null;
     if (cause === null || claim === undefined) continue;

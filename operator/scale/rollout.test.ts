@@ -121,3 +121,24 @@ test('an update ends no quorum, unless it may repair the voter that is down', ()
   // Two voters have no other way.
   expect(first({}, [1, 2])).toBe(2);
 });
+
+test.each([
+  ['is replaced if either may fail', {}, undefined, null],
+  ['stays while the other could not go on', {}, 'down', 'the group would stop without replica 0: down'],
+  ['is replaced to correct the witness', { changesWitness: true }, 'down', null],
+  ['is replaced if it is not ready', { ready: false }, 'down', null],
+  [
+    'stays if only it is in sync',
+    { isOnlyInSync: true, changesWitness: true },
+    'behind',
+    'replica 0 is the only one that is in sync',
+  ],
+])('with a witness, a voter %s', (_name, more, witnessProblem, waitingFor) =>
+  expect(
+    plan([pod(0, 'a', more), pod(1, 'b')], {
+      live: { ...live, partition: 1 },
+      voters: [0, 1],
+      witnessProblem,
+    }),
+  ).toMatchObject({ partition: waitingFor === null ? 0 : 1, waitingFor }),
+);

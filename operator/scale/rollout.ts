@@ -16,6 +16,10 @@ export interface RolloutPod {
   readonly lacksQuorum?: boolean;
   /** Kubernetes names a cause that another template may remove, such as too little memory. */
   readonly isFailing?: boolean;
+  /** The witness works, and lets only this replica go on alone. */
+  readonly isOnlyInSync?: boolean;
+  /** The update gives it another witness, or none. */
+  readonly changesWitness?: boolean;
 }
 
 export interface RolloutInput {
@@ -35,6 +39,8 @@ export interface RolloutInput {
   readonly pods: readonly RolloutPod[];
   /** Ordinals of the voters of a quorum group. */
   readonly voters?: readonly number[];
+  /** Why the next fault would stop a group that has a witness. */
+  readonly witnessProblem?: string | undefined;
   /** Whether a replica is being drained: no second one should be unavailable at the same time. */
   readonly draining: boolean;
   /** Whether a pod would lose its volume if it were replaced. */
@@ -62,6 +68,15 @@ function neededVoter({ voters = [], pods }: RolloutInput, next: RolloutPod): num
   const down = voters.filter((voter) => podOf(voter)?.ready !== true);
   if (2 * (voters.length - down.length - 1) > voters.length) return undefined;
   return down.find((voter) => podOf(voter)?.isFailing !== true);
+}
+
+/** Why the other voter could not go on alone while `next` is replaced; null if that must not delay the update. */
+function witnessObstacle({ voters = [], witnessProblem }: RolloutInput, next: RolloutPod): string | null {
+  if (!next.ready || !voters.includes(next.ordinal)) return null;
+  if (next.isOnlyInSync === true) return `replica ${next.ordinal} is the only one that is in sync`;
+  // Otherwise a wrong witness could never be corrected.
+  if (witnessProblem === undefined || next.changesWitness === true) return null;
+  return `the group would stop without replica ${next.ordinal}: ${witnessProblem}`;
 }
 
 export function planRollout(input: RolloutInput): Rollout {
@@ -119,5 +134,7 @@ export function planRollout(input: RolloutInput): Rollout {
   const voter = neededVoter(input, next);
   if (voter !== undefined)
     return wait(`replica ${voter} is not ready, so the group needs replica ${next.ordinal} for its quorum`);
+  const obstacle = isReplacing ? null : witnessObstacle(input, next);
+  if (obstacle !== null) return wait(obstacle);
   return { partition: next.ordinal, updating: true, waitingFor: null };
 }

@@ -6,7 +6,7 @@ import { isGroup, type EdgeStore } from '../resource/edgestore.ts';
 import type { EdgeStoreReplicaStatus, ReplicaStateName } from '../resource/status.ts';
 import type { Problem } from '../scale/plan.ts';
 import type { StatusInput } from './input.ts';
-import { imageTooOld, noQuorum } from './quorum.ts';
+import { imageTooOld, noFailover, noQuorum } from './quorum.ts';
 
 /** Alarms about a peer port without TLS, which `tls.peer.source: None` accepts. */
 const PEER_PORT_ALARMS: ReadonlySet<string> = new Set(['insecurePeerPort', 'unprovenPeer']);
@@ -149,6 +149,7 @@ export function allProblems(
     report.alarms
       .filter((alarm) => tls.peer.source !== 'None' || !PEER_PORT_ALARMS.has(alarm))
       .filter((alarm) => alarm !== 'groupSettings' || !input.updating)
+      .filter((alarm) => alarm !== 'noFailover')
       .map((alarm) => `${alarm} on ${report.name}`),
   );
   const isRejecting = [...reports.values()].some((report) =>
@@ -156,7 +157,7 @@ export function allProblems(
   );
   const tasks = [...reports.values()].flatMap((report) =>
     (report.problems ?? [])
-      .filter((problem) => !isExpected(input, problem))
+      .filter((problem) => !isExpected(input, problem) && problem !== report.group?.witness?.problem)
       .map((problem) => `${report.name}: ${problem}`),
   );
   const { backup, bootstrap } = store.status ?? {};
@@ -182,6 +183,7 @@ export function allProblems(
     ...(alarms.length === 0
       ? []
       : [{ reason: 'AlarmRaised', message: `alarm ${alarms.join(', ')}`, isAdvisory: !isRejecting }]),
+    ...[noFailover(input)].filter((problem) => problem !== null),
     ...(tasks.length === 0
       ? []
       : [{ reason: 'ActionRequired', message: tasks.join('; '), isAdvisory: true }]),

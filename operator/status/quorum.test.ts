@@ -110,3 +110,21 @@ test('a merging group with writeAcks is told to use a quorum, and stays healthy'
     HasQuorum: 'False MergingGroup',
   });
 });
+
+test("either voter's problem with the witness is shown, but not a learner's, and the store stays Ready", () => {
+  const inSync = voters.slice(0, 2);
+  const group = (problem) => ({ ...QUORUM, voters: inSync, witness: { inReach: true, inSync, problem } });
+  const failingAt = (ordinal) => {
+    const failing = saying([ordinal], group('down'), { alarms: ['noFailover'], problems: ['down'] });
+    return statusOf(
+      { reports: new Map([...saying(ALL, group(null)), ...failing]) },
+      { ...STOP, witness: { hub: true } },
+    );
+  };
+  expect(failingAt(2).witness).toEqual({ inSync });
+  expect(failingAt(1)).toMatchObject({
+    witness: { inSync, problem: 'down' },
+    Degraded: 'True NoFailover',
+    Ready: expect.stringMatching(/^True/),
+  });
+});

@@ -1,6 +1,12 @@
 /** The kind of a group, its voters, and whether it has a quorum. */
 import { votersOf } from '../desired/quorum.ts';
-import { electedPrimary, lacksQuorum, reportedKind, reportedVoters } from '../replica/group.ts';
+import {
+  electedPrimary,
+  lacksQuorum,
+  reportedKind,
+  reportedVoters,
+  reportedWitness,
+} from '../replica/group.ts';
 import type { EdgeStoreStatus } from '../resource/status.ts';
 import type { Problem } from '../scale/plan.ts';
 import { condition, type BareCondition } from './condition.ts';
@@ -9,12 +15,30 @@ import type { StatusInput } from './input.ts';
 const reportsOf = ({ reports }: StatusInput) => [...reports.values()];
 
 /** While no replica tells, the last known values stay: they say which pods must return. */
-export function quorumStatus(input: StatusInput): Pick<EdgeStoreStatus, 'groupKind' | 'voters'> {
+export function quorumStatus(input: StatusInput): Pick<EdgeStoreStatus, 'groupKind' | 'voters' | 'witness'> {
   const { spec, status } = input.store;
   const groupKind = reportedKind(reportsOf(input)) ?? status?.groupKind;
   if (spec.group === undefined || groupKind === undefined) return {};
   const voters = groupKind === 'Quorum' ? (reportedVoters(reportsOf(input)) ?? status?.voters) : undefined;
-  return { groupKind, ...(voters === undefined ? {} : { voters }) };
+  return { groupKind, ...(voters === undefined ? {} : { voters }), ...witnessStatus(input) };
+}
+
+function witnessStatus(input: StatusInput): Pick<EdgeStoreStatus, 'witness'> {
+  const { spec, status } = input.store;
+  const reported = reportedWitness(reportsOf(input));
+  if (reported !== undefined) {
+    const { inSync, problem } = reported;
+    return { witness: { inSync, ...(problem === null ? {} : { problem }) } };
+  }
+  if (spec.witness === undefined) return {};
+  return { witness: { inSync: status?.witness?.inSync ?? [], problem: 'no voter reports on the witness' } };
+}
+
+/** null if either voter may fail, or if the operator itself is replacing or adding one. */
+export function noFailover(input: StatusInput): Problem | null {
+  const { witness, voters = [] } = quorumStatus(input);
+  if (witness?.problem === undefined || input.updating || voters.length < 2) return null;
+  return { reason: 'NoFailover', message: witness.problem, isAdvisory: true };
 }
 
 /** null if the group has a quorum or needs none, or if the operator cannot tell. */
@@ -53,8 +77,8 @@ export function imageTooOld(input: StatusInput): Problem | null {
 export function quorumActivity(input: StatusInput): Problem | null {
   const { spec } = input.store;
   const { groupKind, voters = [] } = quorumStatus(input);
-  if (spec.withoutQuorum === undefined) return null;
-  const wanted = spec.withoutQuorum === 'stop' ? 'Quorum' : 'Merging';
+  if (spec.withoutQuorum === undefined && spec.witness === undefined) return null;
+  const wanted = spec.withoutQuorum === 'continue' ? 'Merging' : 'Quorum';
   if (groupKind !== wanted)
     return {
       reason: 'ChangingGroupKind',

@@ -38,6 +38,15 @@ groups:
           summary: A group has had a primary without a majority.
           description: Within the last hour, a member of the group of {{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} has served without a majority. Two clients may have held the same lock. "edgestore status" says who and when.
           runbook_url: https://edgestore.dev/docs/runbooks/GroupSplit.md
+      - alert: NoFailover
+        expr: edgestore_group_no_failover == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The next fault would stop a group that has a witness.
+          description: For 5 minutes, the group of {{ if $labels.namespace }}{{ $labels.namespace }}/{{ end }}{{ $labels.instance }} has lacked its witness or one of its two voters.
+          runbook_url: https://edgestore.dev/docs/runbooks/NoFailover.md
       - alert: ReplicationLagHigh
         expr: (edgestore_replication_lag_seconds > 60) and on (namespace, job, instance, peer) edgestore_peer_connected == 1
         for: 5m

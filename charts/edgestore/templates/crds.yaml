@@ -185,6 +185,59 @@ spec:
                   format: int32
                   minimum: 1
                   maximum: 7
+                witness:
+                  type: object
+                  description: >-
+                    A key in another store that lets either of two voters go on when the other fails. It makes the group a quorum group with two voters; further
+                    replicas do not vote. Requires an image of 0.9.0 or later.
+                  properties:
+                    hub:
+                      type: boolean
+                      description: Whether the witness is the hub of spec.fleet. It needs none of the other fields.
+                    endpoints:
+                      type: array
+                      description: Client URLs of an etcd, or of an EdgeStore that is one replica or one quorum group.
+                      items:
+                        type: string
+                        description: A URL with a port, such as https://witness.example:2379.
+                        pattern: ^https?://([A-Za-z0-9][-A-Za-z0-9.]*|\[[0-9a-fA-F:]+\]):[0-9]{1,5}$
+                        maxLength: 512
+                      maxItems: 16
+                      x-kubernetes-list-type: atomic
+                      x-kubernetes-validations:
+                        - rule: size(self) > 0
+                          message: at least one endpoint is required
+                    key:
+                      type: string
+                      description: The key at the endpoints, such as /edgestore/witness/berlin. No other group may use it.
+                      pattern: ^[-A-Za-z0-9_./:]+$
+                      maxLength: 512
+                    caSecretName:
+                      type: string
+                      description: Name of a Secret whose key ca.crt verifies the endpoints.
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      maxLength: 253
+                    certificateSecretName:
+                      type: string
+                      description: 'Name of a Secret with a client certificate: tls.crt and tls.key.'
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      maxLength: 253
+                    userSecretName:
+                      type: string
+                      description: Name of a Secret with username and password of a user who may read and write the key.
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      maxLength: 253
+                  x-kubernetes-validations:
+                    - rule: has(self.endpoints) != (has(self.hub) && self.hub)
+                      message: set either endpoints or hub
+                    - rule: '!has(self.endpoints) || has(self.key)'
+                      message: endpoints need a key that no other group uses
+                    - rule: has(self.endpoints) || !(has(self.key) || has(self.caSecretName) || has(self.certificateSecretName) || has(self.userSecretName))
+                      message: 'hub takes neither a key nor Secrets: it knows the site by its certificate'
+                    - rule: >-
+                        !has(self.endpoints) || !(has(self.caSecretName) || has(self.certificateSecretName)) || self.endpoints.all(url,
+                        url.startsWith('https:'))
+                      message: caSecretName and certificateSecretName need https endpoints
                 autoscaling:
                   type: object
                   description: >-
@@ -1126,7 +1179,7 @@ spec:
                       description: Whether to create the PodDisruptionBudget. Defaults to true.
                       default: true
                     maxUnavailable:
-                      description: Number or percentage of replicas that may be unavailable during an eviction. Defaults to 1.
+                      description: Number or percentage of replicas that may be unavailable during an eviction. Defaults to 1, or to 0 while status.witness has a problem.
                       x-kubernetes-int-or-string: true
                       anyOf:
                         - type: integer
@@ -1336,6 +1389,24 @@ spec:
                   maxItems: 64
                   x-kubernetes-list-type: atomic
               x-kubernetes-validations:
+                - rule: '!has(self.witness) || !has(self.withoutQuorum) || self.withoutQuorum == ''stop'''
+                  message: 'with a witness, withoutQuorum must be stop: only one voter goes on'
+                  fieldPath: .witness
+                - rule: '!has(self.witness) || !has(self.voters) || self.voters == 2'
+                  message: with a witness, voters must be 2
+                  fieldPath: .witness
+                - rule: '!has(self.witness) || self.writeAcks == 1'
+                  message: 'with a witness, writeAcks must be 1: a voter must be able to write alone'
+                  fieldPath: .witness
+                - rule: '!has(self.witness) || (has(self.autoscaling) ? self.autoscaling.minReplicas : self.replicas) >= 2'
+                  message: a witness needs at least two replicas
+                  fieldPath: .witness
+                - rule: '!has(self.witness) || has(self.witness.endpoints) || has(self.fleet)'
+                  message: witness.hub needs fleet
+                  fieldPath: .witness
+                - rule: '!has(self.witness) || !has(self.extraArgs) || self.extraArgs.all(a, !a.startsWith(''--witness''))'
+                  message: with a witness, extraArgs must have no --witness flags
+                  fieldPath: .witness
                 - rule: '!has(self.withoutQuorum) || has(self.group)'
                   message: 'withoutQuorum needs group: without it, each replica writes alone'
                   fieldPath: .withoutQuorum
@@ -1349,6 +1420,12 @@ spec:
                   fieldPath: .voters
                 - rule: '!has(self.voters) || !has(self.extraArgs) || self.extraArgs.all(a, !a.startsWith(''--without-quorum'') && !a.startsWith(''--group-voters''))'
                   message: with voters, extraArgs must have neither --without-quorum nor --group-voters
+                  fieldPath: .extraArgs
+                - rule: '!has(self.witness) || has(self.group)'
+                  message: 'witness needs group: without it, each replica writes alone'
+                  fieldPath: .witness
+                - rule: '!has(self.witness) || !has(self.extraArgs) || self.extraArgs.all(a, !a.startsWith(''--without-quorum'') && !a.startsWith(''--group-voters''))'
+                  message: with witness, extraArgs must have neither --without-quorum nor --group-voters
                   fieldPath: .extraArgs
                 - rule: '!has(self.bootstrap) || has(oldSelf.bootstrap)'
                   message: 'bootstrap cannot be added after creation: data are only loaded into a new EdgeStore'
@@ -1466,6 +1543,25 @@ spec:
                     maxLength: 253
                   maxItems: 256
                   x-kubernetes-list-type: atomic
+                witness:
+                  type: object
+                  description: What the voters say about their witness.
+                  required:
+                    - inSync
+                  properties:
+                    inSync:
+                      type: array
+                      description: The replicas that may go on alone.
+                      items:
+                        type: string
+                        description: Name of a pod.
+                        maxLength: 253
+                      maxItems: 256
+                      x-kubernetes-list-type: atomic
+                    problem:
+                      type: string
+                      description: Why the next fault would stop the group. Unset if either voter may fail.
+                      maxLength: 253
                 drain:
                   type: object
                   description: The replica that is being removed. After a restart, the operator continues the drain from this record.

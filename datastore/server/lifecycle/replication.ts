@@ -422,6 +422,7 @@ export class Replication implements Service {
       .map(({ name }) => name);
     return Object.entries({
       groupSplit: this.group?.splitProblem ?? null,
+      noFailover: this.group?.status.witness?.problem ?? null,
       counterAhead: this.#counterAhead.problem,
       unprovenReport: this.#unprovenReport.problem,
       unconfirmedMembers: this.#controller.unconfirmed.problem,

@@ -335,6 +335,7 @@ export const metricDefinitions = {
       'Members of the group that were heard within the election timeout.',
     ],
     edgestore_group_split: ['gauge', '1 while a member of a merging group has crashed or is cut off.'],
+    edgestore_group_no_failover: ['gauge', '1 while the next fault would stop a group that has a witness.'],
     edgestore_group_serving_without_majority: [
       'gauge',
       '1 while this replica serves clients, although it reaches no majority of its merging group.',

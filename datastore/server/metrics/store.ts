@@ -80,6 +80,7 @@ const storeMetricValues: Partial<Record<MetricName, (figures: StoreFigures) => n
   edgestore_group_members_in_reach: ({ group }) =>
     group?.members.filter(({ inReach }) => inReach).length ?? 0,
   edgestore_group_split: ({ group }) => Number(group?.split === true),
+  edgestore_group_no_failover: ({ group }) => Number(typeof group?.witness?.problem === 'string'),
   edgestore_group_serving_without_majority: ({ servesWithoutMajority = false }) =>
     Number(servesWithoutMajority),
   edgestore_group_recent_splits: ({ recentSplits = 0 }) => recentSplits,

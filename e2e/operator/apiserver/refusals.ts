@@ -19,12 +19,33 @@ const federation = {
   advertisePeerURL: 'https://{pod}.s.example:2380',
 };
 const secretTls = { peer: { source: 'Secret', secretName: 's' } };
+const witness = { endpoints: ['https://w:2379'], key: '/k' };
 
 export const refusals: readonly Refusal[] = [
   // Validation rules of the CRD.
   { name: 'a renamed group', before: { group: 'a' }, spec: { group: 'b' }, error: 'group cannot be renamed' },
   { name: 'a quorum without a group', spec: { withoutQuorum: 'stop' }, error: 'withoutQuorum needs group' },
   { name: 'voters without a group', spec: { voters: 3 }, error: 'voters needs group' },
+  { name: 'a witness without a group', spec: { witness }, error: 'witness needs group' },
+  ...(
+    [
+      [{ withoutQuorum: 'continue' }, 'withoutQuorum must be stop'],
+      [{ voters: 3 }, 'voters must be 2'],
+      [{ writeAcks: 2 }, 'writeAcks must be 1'],
+      [{ replicas: 1 }, 'at least two replicas'],
+      [{ extraArgs: ['--witness-key=/other'] }, 'no --witness flags'],
+      [{ witness: {} }, 'either endpoints or hub'],
+      [{ witness: { hub: true } }, 'hub needs fleet'],
+      [{ witness: { hub: true, key: '/k' } }, 'hub takes neither'],
+      [{ witness: { endpoints: witness.endpoints } }, 'endpoints need a key'],
+      [{ witness: { ...witness, key: '$(POD_NAME)' } }, 'spec.witness.key'],
+      [{ witness: { ...witness, endpoints: ['http://w:2379'], caSecretName: 's' } }, 'need https'],
+    ] as const
+  ).map(([more, error]) => ({
+    name: `a witness with ${JSON.stringify(more)}`,
+    spec: { group: 'a', witness, ...more },
+    error,
+  })),
   { name: 'eight voters', spec: { group: 'a', voters: 8 }, error: 'spec.voters' },
   {
     name: 'a flag that contradicts withoutQuorum',

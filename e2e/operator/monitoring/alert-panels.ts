@@ -20,6 +20,7 @@ const PANELS: Readonly<Record<string, readonly [title: string, shows?: string]>>
   PeerDisconnected: ['Peer connections'],
   'GroupSplit critical': ['Lost contact'],
   'GroupSplit warning': ['Primaries without a majority'],
+  NoFailover: ['No failover'],
   ReplicationLagHigh: ['Replication lag'],
   'NotConverging critical': ['Digest mismatches'],
   'NotConverging warning': ['Anti-entropy runs'],

@@ -1,7 +1,7 @@
 /** `spec.fleet`: the Kubernetes cluster that uses this store is a site of a fleet. */
 import { boolean, object, optional, text } from '../schema.ts';
 
-const secretName = { pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', maxLength: 253 };
+export const secretName = { pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', maxLength: 253 };
 
 export const fleet = object(
   `Links this store to the hub of a fleet, which then shows and edits the Kubernetes objects in it. Removing
