@@ -77,14 +77,17 @@ async function serve(args: readonly string[]): Promise<number> {
   // Loaded late: `version` and `help` need none of it.
   const { serveReplica } = await import('./server/serve.ts');
   const { settings } = command;
-  const service =
+  const discoveryService =
     settings.discoveryToken === ''
       ? null
       : (await import('./cli/discovery-client.ts')).discoveryClient(settings);
+  const openWitnessStore = Array.isArray(settings.witnessStore)
+    ? (await import('./cli/witness/remote-store.ts')).openWitnessStore
+    : undefined;
   if (process.connected) (await import('./host/node-host.ts')).givePlugToParent();
   // Node writes the compile cache only at an orderly exit, and a replica may be killed.
   flushCompileCache();
-  return serveReplica(command, (code) => process.exit(code), service);
+  return serveReplica(command, (code) => process.exit(code), { discoveryService, openWitnessStore });
 }
 
 ignoreUserSignals();

@@ -29,7 +29,19 @@ export interface Backend {
   readonly isWithdrawn?: () => boolean;
   /** Absent or null: the replica is in no group, and is its own leader. */
   readonly group?: GroupOperations | null;
+  /** Absent: the store cannot be a witness. */
+  readonly reportHistory?: () => Promise<HistoryReport>;
 }
+
+/** What a group must know of the store that is its witness: why it merges writes, or which history it has. */
+export type HistoryReport =
+  | { readonly merges: string }
+  | {
+      /** It changes whenever acknowledged writes may have been lost. */
+      readonly id: string;
+      /** It changes when the data directory of a single replica is copied; '' if there are several members. */
+      readonly directory: string;
+    };
 
 export interface GroupOperations {
   /** The member id of the primary; 0 if there is none. */

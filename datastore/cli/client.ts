@@ -59,11 +59,15 @@ function proxyFor({ address }: Endpoint): string | undefined {
   return url === null ? undefined : proxyFromEnvironment(url, process.env);
 }
 
-/** Creates a gRPC client. It authenticates with the first call, if there is a user. */
+/**
+ * Creates a gRPC client. It authenticates with the first call, if there is a user.
+ * @param onSocket called with each TCP connection
+ */
 export function openClient(
   endpoint: Endpoint,
   files: ClientCredentials,
   moreOptions: ClientOptions = {},
+  onSocket?: (socket: Socket) => void,
 ): Client {
   const proxy = proxyFor(endpoint);
   const address = proxy === undefined ? endpoint.address : proxyAddress(proxy);
@@ -74,7 +78,7 @@ export function openClient(
     ...moreOptions,
   };
   const { user, ...withoutUser } = files;
-  const channel = channelCredentials(endpoint, files, proxy);
+  const channel = channelCredentials(endpoint, files, proxy, onSocket);
   if (user === undefined) return new Client(address, channel, options);
   let token: Promise<string> | null = null;
   let endMs = 0;
@@ -125,10 +129,14 @@ function channelCredentials(
   endpoint: Endpoint,
   files: ClientCredentials,
   proxy: string | undefined,
+  onSocket?: (socket: Socket) => void,
 ): ChannelCredentials {
   const tls = endpoint.tls ? tlsOptions(endpoint.address, files) : null;
-  if (proxy !== undefined)
-    return new GrpcCredentials(tls, (socket) => connectThrough(proxy, endpoint.address, { socket }));
+  if (proxy !== undefined || onSocket !== undefined)
+    return new GrpcCredentials(tls, async (socket) => {
+      onSocket?.(socket);
+      return proxy === undefined ? socket : connectThrough(proxy, endpoint.address, { socket });
+    });
   return tls === null ? credentials.createInsecure() : new GrpcCredentials(tls);
 }
 

@@ -9,6 +9,7 @@ import type { Telemetry } from './metrics/telemetry.ts';
 import { LinearizableKv } from '../kv/txn/linearizable-kv.ts';
 import { AdminAccess, readAdminToken } from './admin-access.ts';
 import { adminRoutes, type ClientConnections } from './admin-routes.ts';
+import { reportHistory } from './history-report.ts';
 import type { LaggingMember } from './lifecycle/lagging-member.ts';
 import { MemberChanges } from './member-changes.ts';
 import { metricsHandler } from './replica-metrics.ts';
@@ -42,7 +43,11 @@ export function createClientApi(
     closeAll: (error) => api.closeAll(error),
   };
   const api: ApiServer = new ApiServer({
-    backend: { ...backendOf(parts), isWithdrawn: () => withdrawal.seconds !== null },
+    backend: {
+      ...backendOf(parts),
+      isWithdrawn: () => withdrawal.seconds !== null,
+      reportHistory: () => reportHistory(parts),
+    },
     router: parts.replication.group?.router,
     // Outside a group, a client has only this endpoint, and is better off with an error that says why.
     turnsAway: lagging === null ? undefined : () => parts.serving.refusal() ?? lagging.refusal,

@@ -16,7 +16,6 @@ import { notifySystemd } from '../host/systemd-notify.ts';
 import { setTlsPolicy } from '../host/trust/tls-policy.ts';
 import { isZstdStreamUsable } from '../host/zstd-stream.ts';
 import { BlockedPeers } from './lifecycle/blocked-peers.ts';
-import type { DiscoveryService } from './lifecycle/discovery-service.ts';
 import { RemovedError, StaleDataError } from './lifecycle/errors.ts';
 import { finishQuarantine, quarantineDataDir } from './lifecycle/salvage/quarantine.ts';
 import { limits } from '../base/limits.ts';
@@ -32,12 +31,13 @@ import { startProblem } from './start-problem.ts';
  * shuts the replica down in order, the second one ends the process at once. SIGHUP reloads the certificates.
  * After an unexpected error the state of the process is unknown, so it exits.
  * @param exit ends the process at once
+ * @param otherStores the clients of the stores that the settings name
  * @param client starts when the replica serves, and stops before it. If it fails, so does the replica
  */
 export async function serveReplica(
   configuration: StartConfiguration,
   exit: (code: number) => void,
-  discoveryService: DiscoveryService | null = null,
+  otherStores: Pick<RunSettings, 'discoveryService' | 'openWitnessStore'> = {},
   client: Service | null = null,
 ): Promise<number> {
   const { settings } = configuration;
@@ -92,7 +92,7 @@ export async function serveReplica(
     // A function of its own, so that no variable holds an error, and with it the store, during the next run.
     const runOnce = async (): Promise<'stopped' | 'again'> => {
       const error = await runReplica(
-        { ...settings, clientTls, joining, blockedPeers, discoveryService, discard },
+        { ...settings, ...otherStores, clientTls, joining, blockedPeers, discard },
         log,
         stopping.signal,
         (fn) => (reload = fn),

@@ -45,6 +45,7 @@ import { createSelfSigned } from './self-signed-certificate.ts';
 import { identityOf, storeFigures } from './replica-metrics.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 import { UngroupedUse } from './ungrouped-use.ts';
+import { openWitness, type OpenWitnessStore } from './witness.ts';
 
 /** How long calls in progress may continue when the replica shuts down, or a member of a group drains. */
 const CALL_GRACE_MS = 5_000;
@@ -68,6 +69,7 @@ export type RunSettings = Settings & {
   readonly blockedPeers?: BlockedPeers;
   readonly discard?: Discard | undefined;
   readonly discoveryService?: DiscoveryService | null;
+  readonly openWitnessStore?: OpenWitnessStore | undefined;
   /** Takes the place of the store that --witness names. The group closes it. */
   readonly witness?: WitnessKey | undefined;
   /** Absent: the replica has a real process to itself. */
@@ -322,6 +324,7 @@ async function createReplication(
   const replication = new Replication(
     {
       ...settings,
+      witness: settings.witness ?? (await openWitness(settings, store, host.clock)),
       newUrlsOf: (member) => moved.newUrlsOf(member),
       restoredPeers: new RestoredPeers(starting, store),
       onAck: () => acks.reported(),

@@ -6,6 +6,7 @@ import { authService } from './auth.ts';
 import { clusterService } from './cluster.ts';
 import { electionService } from './election.ts';
 import { healthService } from './health.ts';
+import { withHistoryReport } from './history-report.ts';
 import { kvService } from './kv.ts';
 import { leaseService } from './lease.ts';
 import { lockService } from './lock.ts';
@@ -19,7 +20,7 @@ export function allMethods(context: ServiceContext): Method[] {
     ...watchService(context),
     ...leaseService(context),
     ...clusterService(context),
-    ...maintenanceService(context),
+    ...maintenanceService(context).map((method) => withHistoryReport(method, context)),
     ...authService(context),
     ...lockService(context),
     ...electionService(context),

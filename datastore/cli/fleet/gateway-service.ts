@@ -6,6 +6,7 @@ import { read } from '../../fleet/kv.ts';
 import { HubServer, type HubOptions } from '../../fleet/hub/hub.ts';
 import { CREDENTIALS_KEY } from '../../fleet/link/keys.ts';
 import type { ClientCredentials, Endpoint } from '../client.ts';
+import { RemoteWitnessStore } from '../witness/remote-store.ts';
 import { RemoteKv } from './remote-kv.ts';
 
 /** So long after a gateway has died, its links are free. */
@@ -14,7 +15,10 @@ const RENEW_MS = 4_000;
 /** For the last writes of a gateway that ends. */
 const FAREWELL_MS = 5_000;
 
-export interface GatewayServiceOptions extends Omit<HubOptions, 'kv' | 'lease' | 'onFailed'> {
+export interface GatewayServiceOptions extends Omit<
+  HubOptions,
+  'kv' | 'witnessStore' | 'lease' | 'onFailed'
+> {
   readonly endpoints: readonly Endpoint[];
   readonly credentials: ClientCredentials;
 }
@@ -75,7 +79,8 @@ export class GatewayService {
     const failure = new AbortController();
     const signal = AbortSignal.any([failure.signal, this.#stopping.signal]);
     const onFailed = (kv.onFailed = (error: Error): void => failure.abort(error));
-    const hub = new HubServer({ ...this.#options, kv, lease, onFailed });
+    const witnessStore = new RemoteWitnessStore([kv.client.endpoint], this.#options.credentials);
+    const hub = new HubServer({ ...this.#options, kv, witnessStore, lease, onFailed });
     keepLease(kv, lease, signal).catch(onFailed);
     try {
       const port = await hub.run().catch((error: NodeJS.ErrnoException) => {
@@ -95,6 +100,7 @@ export class GatewayService {
       this.hub = null;
       failure.abort();
       hub.stop(this.#stopping.signal.aborted ? 'its gateway has stopped' : 'the gateway has lost its store');
+      witnessStore.close();
       const farewell = kv.revokeLease(lease).then(() => hub.statuses.flush());
       await Promise.race([farewell.catch(() => {}), sleep(FAREWELL_MS, null, { ref: false })]);
     }

@@ -109,7 +109,7 @@ export async function runHub(invocation: Invocation): Promise<number> {
     });
   }
   const exit = (code: number): void => process.exit(code);
-  if (replica !== undefined) return serveReplica(replica, exit, null, service);
+  if (replica !== undefined) return serveReplica(replica, exit, {}, service);
   // A replica has its own. A thousand handshakes at once leave much behind.
   const idleMemory = new IdleMemory(nodeClock);
   await Promise.race([service.run(), shutdownRequest(log, exit).then(() => service.stop())]);

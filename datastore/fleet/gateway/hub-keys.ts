@@ -5,6 +5,7 @@
  *     link/SITE         the replica that has the link; it has the lease of its gateway
  *     takeover/SITE     the revision of the site record at which a person has ordered a takeover
  *     losses/SITE/N     what has lost in one round; N goes round
+ *     witness/SITE/G    the witness of the site's group G
  */
 import { FLEET_PREFIX, read, type Kv } from '../kv.ts';
 import { losses, type Loss } from '../protocol/messages.ts';
@@ -15,6 +16,8 @@ export const recordKey = (site: string): string => `${FLEET_PREFIX}record/${site
 export const linkKeyOf = (site: string): string => `${FLEET_PREFIX}link/${site}`;
 export const takeoverKey = (site: string): string => `${FLEET_PREFIX}takeover/${site}`;
 export const lossesPrefix = (site: string): string => `${FLEET_PREFIX}losses/${site}/`;
+export const WITNESSES = `${FLEET_PREFIX}witness/`;
+export const witnessPrefix = (site: string): string => `${WITNESSES}${site}/`;
 
 const storedRecord = struct({
   record: siteRecord,

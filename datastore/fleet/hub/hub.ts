@@ -4,6 +4,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import type { WitnessStore } from '../../base/witness-store.ts';
 import type { KeyPair } from '../../host/certificates.ts';
 import type { Logger } from '../../host/log.ts';
 import { HubController } from '../controller/controller.ts';
@@ -28,6 +29,7 @@ import { Roster } from './roster.ts';
 import { setSiteProtection } from './site-protection.ts';
 import type { HubStore } from './sites.ts';
 import { SiteStatusWriter } from './status-writer.ts';
+import { Witnesses } from './witnesses.ts';
 
 /** A key here asks all gateways to test their connections of a site. */
 const PROBES = `${FLEET_PREFIX}probe/`;
@@ -42,6 +44,8 @@ export interface HubOptions extends HubStore {
   readonly protectsSites?: boolean;
   /** Where the hub's apiserver asks for the logs of pods. */
   readonly logsSocket?: string | undefined;
+  /** The same store as `kv`. */
+  readonly witnessStore: WitnessStore;
   /** Must be kept alive. */
   readonly lease: bigint;
   readonly onPushed: (site: string, replica: string, pushed: Pushed) => void;
@@ -66,12 +70,14 @@ export class HubServer {
   #gateway: Gateway | null = null;
   #listener: Listener | null = null;
   readonly #logs: LogRelay;
+  readonly #witnesses: Witnesses;
   readonly #stops: (() => void)[] = [];
 
   constructor(options: HubOptions) {
     this.#options = options;
     this.statuses = new SiteStatusWriter(options, this.roster, options.lease);
     this.#logs = new LogRelay(options, options.lease);
+    this.#witnesses = new Witnesses(options.kv, options.witnessStore, options.clock);
   }
 
   get links(): number {
@@ -83,6 +89,9 @@ export class HubServer {
     const options = this.#options;
     const { kv, prefix, clock, random, log, onFailed } = options;
     const authority = await ensureAuthority(kv);
+    this.#witnesses
+      .readAll((key, error) => log.warn('cannot read the key of a witness', { key, error }))
+      .catch(onFailed);
     await installDefinition(kv, prefix, clock, random);
     await installPolicies(options);
     if (await setSiteProtection(options, options.protectsSites === true))
@@ -115,6 +124,8 @@ export class HubServer {
       caPem: authority.ca.certPem,
       own: authority.gateway,
       admit: (certificate) => this.#admit(certificate),
+      witness: (certificate, socket, body) =>
+        this.#witnesses.answer(this.#identify(certificate).site, socket, body),
       join: async (body) => {
         const { site, certificate } = await joinSite(options, authority, this.roster, body);
         log.info('a site has joined the fleet', { site });
@@ -126,6 +137,7 @@ export class HubServer {
 
   stop(reason: string): void {
     this.#listener?.close();
+    this.#witnesses.stop();
     this.#gateway?.stop(reason);
     this.controller?.stop();
     for (const stop of this.#stops.splice(0)) stop();
@@ -162,12 +174,18 @@ export class HubServer {
     return siteInfoOf(this.roster.sites.get(site)!.value);
   }
 
-  #admit(certificate: X509Certificate): (channel: SocketChannel) => void {
+  /** @throws Rejection */
+  #identify(certificate: X509Certificate): { site: string; keyHash: string; info: SiteInfo } {
     const [site, keyHash] = [certificate.subject.replace(/^CN=/, ''), keyHashOf(certificate)];
     const info = this.#infoOf(site, keyHash);
     if (this.roster.identityOf(site)?.value.waitingKeyHash === keyHash)
       throw new Rejection('approval', awaitsApproval(site));
     if (info === null) throw new Rejection('certificate', `${site}: ${NOT_ADMITTED}`);
+    return { site, keyHash, info };
+  }
+
+  #admit(certificate: X509Certificate): (channel: SocketChannel) => void {
+    const { site, keyHash, info } = this.#identify(certificate);
     return (channel) => {
       const connections = this.#connections.get(site) ?? new Set();
       const admitted = { channel, info, keyHash };
@@ -185,6 +203,7 @@ export class HubServer {
 
   #changed(site: string): void {
     this.statuses.check(site);
+    if (!this.roster.sites.has(site)) this.#witnesses.forget(site);
     this.controller?.sitesChanged();
     for (const { channel, info, keyHash } of this.#connections.get(site) ?? []) {
       const now = this.#infoOf(site, keyHash);

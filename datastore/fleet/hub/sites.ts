@@ -2,7 +2,7 @@
 import { ConfigError } from '../../config/errors.ts';
 import type { Clock, Random } from '../../host/host.ts';
 import { Catalog } from '../gateway/catalog.ts';
-import { linkKeyOf, lossesPrefix, recordKey, takeoverKey } from '../gateway/hub-keys.ts';
+import { linkKeyOf, lossesPrefix, recordKey, takeoverKey, witnessPrefix } from '../gateway/hub-keys.ts';
 import { EVENTS } from '../gateway/site-warnings.ts';
 import { deleteKeys, type Kv, type KvWrite } from '../kv.ts';
 import { hubPrefixOf, problemOfSiteName } from '../objects/names.ts';
@@ -104,6 +104,7 @@ export async function removeSite(
   const own = [edgeSitesPrefix(prefix) + name, IDENTITIES + name];
   const wasKnown = (await kv.txn({ reads: own })).entries.some((entry) => entry !== null);
   await kv.txn({ writes: [...own.map((key) => ({ key, value: null })), ...forgetting(name)] });
+  await deleteKeys(kv, witnessPrefix(name));
   let deleted = 0;
   if (!keepObjects) {
     await deleteKeys(kv, lossesPrefix(name));

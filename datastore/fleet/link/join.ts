@@ -13,10 +13,12 @@ const pem = text(Infinity);
 const credentials = struct({ site: text(40), url: text(Infinity), ca: pem, cert: pem, key: pem });
 export type Credentials = TypeOf<typeof credentials>;
 
+export const credentialsIn = (value: Uint8Array): Credentials => unpack(credentials, value, CREDENTIALS_KEY);
+
 /** @returns null if the site is in no fleet */
 export async function readCredentials(kv: Kv): Promise<Credentials | null> {
   const entry = await read(kv, CREDENTIALS_KEY);
-  return entry && unpack(credentials, entry.value, entry.key);
+  return entry && credentialsIn(entry.value);
 }
 
 /** Stored before it is used: if the hub's answer is lost, the token holds only for this key. */

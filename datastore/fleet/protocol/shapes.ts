@@ -71,3 +71,14 @@ export function unpack<T>(of: Shape<T>, packed: Uint8Array, name: string): T {
   }
   return of(value, name);
 }
+
+/** @throws MalformedError */
+export function fromJson<T>(of: Shape<T>, json: string, name: string): T {
+  let value: unknown;
+  try {
+    value = JSON.parse(json);
+  } catch {
+    throw new MalformedError(`${name} is not JSON`);
+  }
+  return of(value, name);
+}

@@ -15,6 +15,9 @@ import { connectToHub } from './tunnel.ts';
 /** What the certificate of every gateway names, so that sites may reach it under any name or address. */
 export const GATEWAY_NAME = 'gateway.fleet.edgestore.dev';
 
+/** What a gateway of any release answers to a request that it does not know. */
+export const UNKNOWN_ROUTE = 'this is the gateway of an EdgeStore fleet';
+
 export interface HubAccess {
   readonly url: string;
   /** PEM. Without a CA the gateway is not verified. */
@@ -27,16 +30,17 @@ export interface HubAccess {
 export class RejectedError extends Error {}
 
 /** Gives `use` a TLS connection, which is closed if `use` fails or takes too long. */
-async function withSocket<T>(
+export async function withSocket<T>(
   access: HubAccess,
   clock: Clock,
   use: (socket: Socket) => Promise<T>,
+  timeoutMs: number = linkLimits.stranger_ms,
 ): Promise<T> {
   const { url, ca, cert, key } = access;
   const { host } = parseHubUrl(url);
   const failure = new AbortController();
   const { promise: timeout, reject } = Promise.withResolvers<never>();
-  const timer = clock.after(linkLimits.stranger_ms, () => reject(new Error(`${url} does not answer`)));
+  const timer = clock.after(timeoutMs, () => reject(new Error(`${url} does not answer`)));
   try {
     const raw = await Promise.race([connectToHub(url, failure.signal), timeout]);
     const socket = connectInspected({
@@ -65,7 +69,7 @@ async function withSocket<T>(
 }
 
 /** @throws Error unless its status is 200 */
-async function bodyOf(response: IncomingMessage): Promise<string> {
+export async function bodyOf(response: IncomingMessage): Promise<string> {
   let body = '';
   for await (const chunk of response) {
     body += String(chunk);

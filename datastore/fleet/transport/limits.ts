@@ -6,7 +6,7 @@ export const linkLimits = {
   /** Connections that have not shown a site's certificate yet, and the time that they have. */
   strangers: 2_048,
   stranger_ms: 30_000,
-  /** A request to join, or the answer to it. */
+  /** A request to join or to the witness, or the answer to it. */
   join_bytes: 4_096,
 
   /** Silence is counted in steps of this time. A site pings just under four minutes after the last ping. */

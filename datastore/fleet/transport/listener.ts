@@ -1,9 +1,10 @@
 /**
- * A gateway's port for sites. It speaks TLS 1.3 and takes one request on each connection:
+ * A gateway's port for sites. It speaks TLS 1.3. Only /witness leaves a connection open for further requests.
  *
  *     GET  /ca      the certificate of the fleet's CA, which a site compares with the pin in its token
  *     POST /join    {site, secret, publicKey, isNew}; the answer is the site's certificate
  *     GET  /link    a WebSocket, only with that certificate
+ *     POST /witness a reading or a swap (protocol/witness.ts), only with that certificate
  *
  * A refusal is a line of text. Status 403 says that the token or certificate is not valid, and 409
  * that the site is not approved yet.
@@ -14,6 +15,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { WebSocketServer } from 'ws';
+import { witnessLimits } from '../../base/witness-store.ts';
 import type { KeyPair } from '../../host/certificates.ts';
 import type { Clock } from '../../host/host.ts';
 import { inspectClients } from '../../host/inspection/inspected-tls.ts';
@@ -23,6 +25,7 @@ import { keyOptions, secureOptions } from '../../host/secure-options.ts';
 import { authoritiesOf } from '../../host/trust/pem.ts';
 import { UnprovenSockets } from '../../host/unproven-sockets.ts';
 import { fleetLimits } from '../limits.ts';
+import { UNKNOWN_ROUTE } from './dial.ts';
 import { linkLimits } from './limits.ts';
 import { SocketChannel } from './socket-channel.ts';
 
@@ -50,6 +53,8 @@ export interface SitePortOptions {
   readonly join: (body: string) => Promise<string>;
   /** @returns what takes the link, in the same turn @throws Rejection */
   readonly admit: (certificate: X509Certificate) => (channel: SocketChannel) => void;
+  /** Takes the connection, unless it rejects. @returns the answer @throws Rejection */
+  readonly witness: (certificate: X509Certificate, socket: Socket, body: string) => Promise<string>;
   readonly onRefused: (error: Error, address: string) => void;
 }
 
@@ -59,13 +64,28 @@ export interface Listener {
   close(): void;
 }
 
-async function answer(request: IncomingMessage, { caPem, join }: SitePortOptions): Promise<string> {
+async function answer(request: IncomingMessage, { caPem, join, witness }: SitePortOptions): Promise<string> {
   const route = `${request.method} ${request.url}`;
   if (route === 'GET /ca') return caPem;
-  if (route !== 'POST /join') throw new Rejection('request', 'this is the gateway of an EdgeStore fleet');
+  if (route === 'POST /join') return join(await bodyOf(request, 'to join'));
+  if (route !== 'POST /witness') throw new Rejection('request', UNKNOWN_ROUTE);
+  const socket = request.socket as TLSSocket;
+  return witness(certificateOf(socket, 'a witness'), socket, await bodyOf(request, 'to the witness'));
+}
+
+/** @throws Rejection */
+function certificateOf(socket: TLSSocket, user: string): X509Certificate {
+  const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined;
+  if (certificate === undefined)
+    throw new Rejection('certificate', `${user} needs a certificate that this hub has issued`);
+  return certificate;
+}
+
+/** @throws Rejection */
+async function bodyOf(request: IncomingMessage, purpose: string): Promise<string> {
   if (!(Number(request.headers['content-length']) <= linkLimits.join_bytes))
-    throw new Rejection('request', `a request to join must have at most ${linkLimits.join_bytes} bytes`);
-  return join(Buffer.concat((await request.toArray()) as Buffer[]).toString());
+    throw new Rejection('request', `a request ${purpose} must have at most ${linkLimits.join_bytes} bytes`);
+  return Buffer.concat((await request.toArray()) as Buffer[]).toString();
 }
 
 /** @throws Error of the system if it cannot listen */
@@ -80,8 +100,16 @@ export async function listenForSites(options: SitePortOptions): Promise<Listener
   const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
     const respond = (status: number, text: string): unknown =>
       response.writeHead(status, { connection: 'close', 'content-type': 'text/plain' }).end(text);
+    const respondAndKeep = (text: string): void => {
+      const { socket } = request;
+      strangers.release(socket);
+      // The next request may have as many lines again.
+      liftLimit.get(socket)?.();
+      liftLimit.set(socket, limitRequestHead(socket));
+      response.end(text);
+    };
     answer(request, options).then(
-      (text) => respond(200, text),
+      (text) => (request.url === '/witness' ? respondAndKeep(text) : respond(200, text)),
       (error: unknown) => respond(...refusal(error, request.socket)),
     );
   };
@@ -96,6 +124,7 @@ export async function listenForSites(options: SitePortOptions): Promise<Listener
       // Sites that join have no certificate yet.
       requestCert: true,
       rejectUnauthorized: false,
+      keepAliveTimeout: witnessLimits.idle_ms,
     },
     onRequest,
   );
@@ -116,10 +145,7 @@ export async function listenForSites(options: SitePortOptions): Promise<Listener
     socket.on('error', () => {});
     liftLimit.get(socket)?.();
     try {
-      const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined;
-      if (certificate === undefined)
-        throw new Rejection('certificate', 'a link needs a certificate that this hub has issued');
-      const take = options.admit(certificate);
+      const take = options.admit(certificateOf(socket, 'a link'));
       webSockets.handleUpgrade(request, socket, head, (webSocket) => {
         strangers.release(socket);
         take(new SocketChannel(webSocket, socket, clock, linkLimits.gateway_silent_steps));
