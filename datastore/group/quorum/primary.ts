@@ -302,6 +302,7 @@ export class QuorumPrimary extends Primary {
       slot,
       disk: standing?.disk ?? null,
       isDraining: standing?.isDraining === true,
+      awaitsPromotion: store.members.awaitsPromotion(slot),
       isCaughtUp: this.provenMsOf(slot) >= sinceMs,
     }));
     const own = { ...this.#self, isDraining: wishes.isDraining, isCaughtUp: true };
