@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../files.ts';
 import { plantedDefects, simulatedDefects } from './defects.ts';
+import { witnessDefects } from './witness-defects.ts';
 
 const contains = (file: string, text: string): boolean =>
   readFileSync(join(ROOT, file), 'utf8').includes(text);
@@ -10,5 +11,7 @@ const contains = (file: string, text: string): boolean =>
 test('the code and the test of every planted defect still exist', () => {
   const outdated = plantedDefects.filter((one) => !contains(one.file, one.edit[0]) || !contains(...one.test));
   expect(outdated).toEqual([]);
-  expect(simulatedDefects.filter((one) => !contains(one.file, one.edit[0]))).toEqual([]);
+  expect([...simulatedDefects, ...witnessDefects].filter((one) => !contains(one.file, one.edit[0]))).toEqual(
+    [],
+  );
 });

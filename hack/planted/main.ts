@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fromRoot, ROOT } from '../files.ts';
 import { plantedDefects, simulatedDefects, type Defect, type PlantedDefect } from './defects.ts';
+import { witnessDefects } from './witness-defects.ts';
 
 const SIMULATION = ['--disable-warning=ExperimentalWarning', 'datastore/testing/simulation/main.ts'];
 /** Most defects fail one of the first ten, but what a seed does changes with the code. */
@@ -23,8 +24,9 @@ function runTest(copy: string, [testFile, testName]: PlantedDefect['test']): str
 }
 
 /** @returns the first line of the first failure; null if all seeds pass */
-async function simulate(copy: string): Promise<string | null> {
-  const args = [...SIMULATION, '--groups', '--jobs=1', `--seeds=${SEEDS_MAX}`];
+async function simulate(copy: string, defect: Defect): Promise<string | null> {
+  const kind = witnessDefects.includes(defect) ? '--witnesses' : '--groups';
+  const args = [...SIMULATION, kind, '--jobs=1', `--seeds=${SEEDS_MAX}`];
   const child = spawn(process.execPath, args, { cwd: copy, stdio: ['ignore', 'pipe', 'inherit'] });
   try {
     for await (const line of createInterface(child.stdout)) if (/^seed \d+: /.test(line)) return line;
@@ -38,7 +40,7 @@ async function findWith(copy: string, defect: Defect | PlantedDefect): Promise<s
   const path = join(copy, defect.file);
   const original = readFileSync(path, 'utf8');
   writeFileSync(path, original.replace(...defect.edit));
-  const found = 'test' in defect ? runTest(copy, defect.test) : await simulate(copy);
+  const found = 'test' in defect ? runTest(copy, defect.test) : await simulate(copy, defect);
   writeFileSync(path, original);
   return found;
 }
@@ -52,7 +54,7 @@ try {
   const isSource = (path: string): boolean => !/^(node_modules|dist|\..*)$/.test(fromRoot(path));
   cpSync(ROOT, copy, { recursive: true, filter: isSource });
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
-  for (const defect of [...plantedDefects, ...simulatedDefects].filter(isChosen)) {
+  for (const defect of [...plantedDefects, ...simulatedDefects, ...witnessDefects].filter(isChosen)) {
     const found = await findWith(copy, defect);
     console.log(
       found === null ? `MISSED  ${defect.name}` : `caught  ${defect.name} (${found.slice(0, 120)})`,

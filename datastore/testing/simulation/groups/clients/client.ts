@@ -1,7 +1,7 @@
 /** A client that knows all endpoints of a site, and sends each call to any of them. */
 import * as pb from '../../../../api/generated/etcdserverpb/rpc.ts';
 import * as lock from '../../../../api/generated/v3lockpb/v3lock.ts';
-import { Code, errNoSpace, EtcdError } from '../../../../base/errors.ts';
+import { Code, errNoSpace, errTxnTooLarge, EtcdError } from '../../../../base/errors.ts';
 import { CONNECTION_RESET, type CallListener, type OutgoingCall } from '../../api/connection.ts';
 import { check, Violation } from '../../checks/violation.ts';
 import type { SimNode } from '../../cluster/node.ts';
@@ -40,8 +40,8 @@ const PATIENCE_MS = 60_000;
 /** After these, etcd's client logs in again. */
 export const STALE_TOKEN = /invalid auth token|revision of auth store is old|user name is empty/;
 const TRANSIENT: readonly Code[] = [Code.UNAVAILABLE, Code.DEADLINE_EXCEEDED, Code.RESOURCE_EXHAUSTED];
-/** As in etcd, this error loses its code if it is the answer to the request for a lock. */
-const NO_SPACE = errNoSpace().message;
+/** As in etcd, these errors lose their code if they answer the request for a lock. */
+const EXHAUSTED = [errNoSpace().message, errTxnTooLarge().message];
 
 export class Client {
   readonly world: World;
@@ -93,7 +93,7 @@ export class Client {
       trace.add(this.name, `${method} at ${machine.name}: ${answer.message}`);
       counters.add(`refused ${answer.message.slice(0, 60)}`);
       if (STALE_TOKEN.test(answer.message)) this.logOut();
-      else if (!TRANSIENT.includes(answer.code) && answer.message !== NO_SPACE) throw answer;
+      else if (!TRANSIENT.includes(answer.code) && !EXHAUSTED.includes(answer.message)) throw answer;
       return null;
     }
     const response = output.decode(answer) as ResponseOf<M>;
