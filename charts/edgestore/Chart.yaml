@@ -2,8 +2,8 @@ apiVersion: v2
 name: edgestore
 description: Operator for EdgeStore, a datastore with the etcd v3 API for Kubernetes at the edge
 type: application
-version: 0.8.0
-appVersion: 0.8.0
+version: 0.9.0
+appVersion: 0.9.0
 kubeVersion: ">=1.30.0-0"
 keywords: [etcd, kubernetes, edge, operator]
 annotations:

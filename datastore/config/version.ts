@@ -1,5 +1,5 @@
 /** The version of EdgeStore, the same as in package.json. */
-export const EDGESTORE_VERSION = '0.8.0';
+export const EDGESTORE_VERSION = '0.9.0';
 
 /** The release of etcd whose API is implemented. kube-apiserver reads it from Status and /version. */
 export const ETCD_API_LEVEL = '3.7.3';

@@ -23,7 +23,7 @@ const PATHS_VERSION = 2;
  */
 export const RELEASED_TABLES: ReadonlyMap<number, Policy> = new Map([
   [0x859b3688, releasedPolicy],
-  // 0.5.0 to 0.8.0. tables.test.ts fails as soon as the default differs from theirs.
+  // 0.5.0 to 0.9.0. tables.test.ts fails as soon as the default differs from theirs.
   [0x41c8a001, defaultPolicy],
 ]);
 

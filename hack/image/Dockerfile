@@ -1,6 +1,6 @@
 # Builds the EdgeStore image with Docker:
 #
-#   docker build -f hack/image/Dockerfile -t edgestore.dev/edgestore:0.8.0 .
+#   docker build -f hack/image/Dockerfile -t edgestore.dev/edgestore:0.9.0 .
 #
 # `npm run image` builds the same image without Docker, and most tests use that one. e2e/operator/image tests
 # this file. The base images are pinned by tag. Pin them by digest if builds must be reproducible.
