@@ -338,6 +338,8 @@ export const limits = {
    * Keys with siblings whose objects stay decoded. The others keep a summary (kv/keyspace/merge-summary.ts).
    */
   decoded_conflicts: 4,
+  /** Updates of a sync batch that are decided before writers wait (kv/keyspace/early-outcomes.ts). */
+  early_outcomes: 100_000,
   /** How long stable siblings wait for their merge record before another member writes it, at least. */
   merge_takeover_ms: 600_000,
 

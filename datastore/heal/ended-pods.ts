@@ -11,11 +11,13 @@ export function endedPodsRule(absences: Absences, objects: Objects, ended: PodEn
   return {
     resource: PODS,
     when: 'either',
-    amend({ path, record, shown, arrived, wasUnseen }) {
+    runsEarly: true,
+    amend({ path, record, shown, arrived, wasUnseen, early }) {
       if (shown === null) return null;
       const node = nodeOf(shown);
       const isReplaced = arrived !== null && (arrived.uid !== shown.uid || nodeOf(arrived) !== node);
       if (!isReplaced && arrived !== null && !isTerminating(arrived)) return null;
+      if (early !== null) return early.postpone();
       if (!isRunning(shown) || !(absences.isFromAbsence(record) || (isReplaced && wasUnseen))) return null;
       const isAlive = absences.knowledge(record, node, path) !== 'informed';
       if (!isAlive && !objects.isWrittenHere(NODE_LEASES + node)) return null;

@@ -16,6 +16,7 @@ const GENERATION = ['metadata', 'generation'];
 export const generationRule: HealRule = {
   resource: '',
   when: 'conflict',
+  runsEarly: true,
   amend({ shown, arrived }) {
     if (shown === null || arrived === null || !isSameObject(shown, arrived)) return null;
     // Watchers see an object whose deletion was taken back as a new one.
@@ -37,6 +38,7 @@ export const TEMPLATE_GENERATION = ['metadata', 'annotations', 'deprecated.daemo
 export const daemonSetRule: HealRule = {
   resource: 'daemonsets/',
   when: 'conflict',
+  runsEarly: true,
   amend({ arrived, versions }) {
     if (arrived === null) return null;
     const templateOf = ({ tree }: DecodedObject): TreeNode => nodeAt(tree, 'spec', 'template') ?? EMPTY;

@@ -10,10 +10,10 @@ import type { Service } from '../base/service.ts';
 import type { Clock } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
 import type { Pause } from '../host/time-slices.ts';
+import type { Confirm, EarlyAmender, ExpectedUpdate } from '../kv/keyspace/early-outcomes.ts';
 import type { Keyspace } from '../kv/keyspace/keyspace.ts';
-import { decode, decodeLazily, encode, type DecodedObject } from '../merge/codec/codec.ts';
+import { decode, decodeLazily, type DecodedObject } from '../merge/codec/codec.ts';
 import { sameValue } from '../merge/heads.ts';
-import { equal } from '../merge/tree.ts';
 import {
   inContext,
   slotOf,
@@ -40,7 +40,8 @@ import { PODS } from './pods.ts';
 import { Reconnection } from './reconnection.ts';
 import { Replacements } from './replacements.ts';
 import { replicaSetRule } from './rollouts.ts';
-import type { HealRule, PodEnded } from './rule.ts';
+import type { Assumption, HealRule, PodEnded } from './rule.ts';
+import { runRules, runRulesEarly, type Change, type Ruling } from './run-rules.ts';
 import { StoredObjects, type PutObject } from './stored-objects.ts';
 import { EndangeredVolumes } from './volumes.ts';
 
@@ -79,14 +80,8 @@ export interface HealerPorts extends QuorumPorts {
   readonly needsPerson: (key: Key, what: string, cure: readonly string[]) => void;
 }
 
-/** A change of a peer, before it is decoded. */
-interface Change {
-  readonly path: string;
-  readonly record: Authorship;
-  readonly shown: Uint8Array | null;
-  readonly arrived: Uint8Array | null;
-  readonly wasUnseen: boolean;
-}
+/** Why the rules look at a change; see `HealRule.when`. */
+type Occasion = 'none' | 'absence' | 'conflict' | 'both';
 
 export class Healer implements Service {
   readonly reconnection: Reconnection;
@@ -149,6 +144,11 @@ export class Healer implements Service {
     ports.onModeChange(() => this.resume());
     keyspace.sink.beforeRecord((record) => this.#observe(record));
     keyspace.sink.amend = (key, record, read) => this.#amend(key, record, read);
+    keyspace.sink.earlyMerges!.amender = {
+      looksAt: (key, record) =>
+        this.#rulesFor(key.slice(prefix.length), this.#occasionOf(key, record)).length > 0,
+      amend: (update) => this.#amendEarly(update),
+    };
   }
 
   run(): void {
@@ -216,7 +216,8 @@ export class Healer implements Service {
   }
 
   #replay(path: string, record: Authorship, before: StoredObjects): void {
-    const rules = this.#rulesFor(path, true);
+    const isMerged = this.#objects.hasConflict(path) || this.#backlog.isAmended(path);
+    const rules = this.#rulesFor(path, isMerged && !HEARTBEATS.test(path) ? 'both' : 'absence');
     if (rules.length === 0) return;
     const [shown, arrived] = [before.value(path), this.#objects.value(path)];
     if (sameValue(shown, arrived)) return;
@@ -268,21 +269,32 @@ export class Healer implements Service {
     else this.#absences.renewedAtPeer(node, record, read);
   }
 
-  #rulesFor(path: string, wasAway: boolean): HealRule[] {
-    const isMerged = this.#objects.hasConflict(path) || this.#backlog.isAmended(path);
-    const conflict = isMerged && !HEARTBEATS.test(path);
-    const applies = { absence: wasAway, conflict, either: wasAway || conflict };
-    return this.#rules.filter(({ resource, when = 'absence' }) => applies[when] && path.startsWith(resource));
+  /** @param isMerged for a change that is not being applied yet */
+  #occasionOf(key: Key, { log }: LogRecord, isMerged?: boolean): Occasion {
+    const { keyspace, prefix, isOwn } = this.#ports;
+    if (isOwn(slotOf(log))) return 'none';
+    const wasAway = this.#absences.has(slotOf(log));
+    const path = key.slice(prefix.length);
+    isMerged ??= keyspace.siblings!.get(key) !== undefined;
+    if ((isMerged || this.#backlog.isAmended(path)) && !HEARTBEATS.test(path))
+      return wasAway ? 'both' : 'conflict';
+    return wasAway ? 'absence' : 'none';
+  }
+
+  #rulesFor(path: string, occasion: Occasion): HealRule[] {
+    return this.#rules.filter(
+      ({ resource, when = 'absence' }) =>
+        (occasion === 'both' || occasion === when || (when === 'either' && occasion !== 'none')) &&
+        path.startsWith(resource),
+    );
   }
 
   #amend(key: Key, record: LogRecord, read: () => Uint8Array | null): Uint8Array | null | undefined {
-    const { keyspace, prefix, isOwn } = this.#ports;
-    if (isOwn(slotOf(record.log))) return undefined;
-    const wasAway = this.#absences.has(slotOf(record.log));
+    const { keyspace, prefix } = this.#ports;
+    const occasion = this.#occasionOf(key, record);
+    if (occasion === 'none') return undefined;
     const path = key.slice(prefix.length);
-    if (!wasAway && keyspace.siblings!.get(key) === undefined && !this.#backlog.isAmended(path))
-      return undefined;
-    const rules = this.#rulesFor(path, wasAway);
+    const rules = this.#rulesFor(path, occasion);
     if (rules.length === 0) return undefined;
     const outcome = this.#guarded(path, () => {
       const version = keyspace.get(key, keyspace.appliedRevision);
@@ -305,34 +317,33 @@ export class Healer implements Service {
     return outcome?.value;
   }
 
-  /** @returns undefined if the change passes as it is */
-  #apply(
-    rules: readonly HealRule[],
-    change: Change,
-  ): { value: Uint8Array | null; decision: Decision } | undefined {
-    const { path, record, wasUnseen } = change;
-    for (const rule of rules) this.#backlog.addReview(rule, path);
-    // The rules look at a few fields, and only those are decoded.
-    const shown = change.shown && decodeLazily(change.shown);
-    const original = change.arrived && decodeLazily(change.arrived);
-    // Encrypted, for example.
-    if ((change.shown !== null && shown === null) || (change.arrived !== null && original === null))
-      return undefined;
-    let siblings: DecodedObject[] | undefined;
-    const versions = (): DecodedObject[] => (siblings ??= this.#objects.versions(path));
-    let arrived = original;
-    let decision: Decision = {};
-    for (const rule of rules) {
-      const amendment = rule.amend?.({ path, record, shown, arrived, wasUnseen, versions }) ?? null;
-      if (amendment === null) continue;
-      const { object, ...rest } = amendment;
-      arrived = object;
-      decision = { ...decision, ...rest };
-    }
-    if (arrived === original || (arrived !== null && original !== null && equal(arrived.tree, original.tree)))
-      return undefined;
-    const value = arrived && encode(arrived);
-    return sameValue(value, change.arrived) ? undefined : { value, decision };
+  #amendEarly(update: ExpectedUpdate): ReturnType<EarlyAmender['amend']> {
+    const { key, record, shown, arrived, values, followsAmendment } = update;
+    const path = key.slice(this.#ports.prefix.length);
+    const occasion = this.#occasionOf(key, record, values.length > 0 || followsAmendment);
+    const change = { path, record: authorshipOf(record), shown: shown.value, arrived, wasUnseen: false };
+    const run = runRulesEarly(this.#rulesFor(path, occasion), change, values);
+    if (run === null) return null;
+    const { ruling, assumptions } = run;
+    return { value: ruling?.value, confirm: this.#confirmation(occasion, assumptions, ruling?.decision) };
+  }
+
+  /** A method of its own, so that the function keeps no value in memory. */
+  #confirmation(occasion: Occasion, assumptions: readonly Assumption[], decision?: Decision): Confirm {
+    return (key, record) => {
+      const path = key.slice(this.#ports.prefix.length);
+      if (this.#occasionOf(key, record) !== occasion) return false;
+      if (!this.#guarded(path, () => assumptions.every((holds) => holds(record, path)))) return false;
+      if (decision === undefined) return true;
+      this.#backlog.addAmendment(path, decision);
+      this.#schedule();
+      return true;
+    };
+  }
+
+  #apply(rules: readonly HealRule[], change: Change): Ruling | undefined {
+    for (const rule of rules) this.#backlog.addReview(rule, change.path);
+    return runRules(rules, change, () => this.#objects.versions(change.path));
   }
 
   get #hasWork(): boolean {

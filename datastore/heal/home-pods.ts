@@ -5,8 +5,8 @@
  */
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { isTerminating } from '../merge/terminating.ts';
-import { EMPTY, equal, nodeAt, number, textAt } from '../merge/tree.ts';
-import type { Absences, Authorship } from './absences.ts';
+import { EMPTY, equal, nodeAt, number, textAt, type TreeNode } from '../merge/tree.ts';
+import type { Absences, Authorship, Knowledge } from './absences.ts';
 import {
   conditionOf,
   controllerReferenceOf,
@@ -22,7 +22,7 @@ import { TEMPLATE_GENERATION } from './generations.ts';
 import { evictsPods, NODES, taintsOf } from './nodes.ts';
 import { pathOfOwner, workloadOf } from './owners.ts';
 import { isEvicted, isReady, isRunning, isUnstarted, nodeOf, PODS, serves } from './pods.ts';
-import type { Amendment, Arrival, HealRule, Objects } from './rule.ts';
+import type { Amendment, Arrival, Assumption, HealRule, Objects } from './rule.ts';
 
 export const DELETION = 'the request to delete';
 
@@ -51,6 +51,8 @@ function mustEnd(objects: Objects, pod: DecodedObject): boolean {
 const isGivenUp = (pod: DecodedObject): boolean =>
   !serves(pod) && conditionOf(pod, 'ContainersReady') === 'True';
 
+const statusOf = ({ tree }: DecodedObject): TreeNode => nodeAt(tree, 'status') ?? EMPTY;
+
 const hasNoGracePeriod = ({ tree }: DecodedObject): boolean =>
   equal(nodeAt(tree, 'spec', 'terminationGracePeriodSeconds') ?? EMPTY, number('0'));
 
@@ -66,6 +68,7 @@ interface Subject {
 
 export class HomePods implements HealRule {
   readonly resource = PODS;
+  readonly runsEarly = true;
   readonly #absences: Absences;
   readonly #objects: Objects;
   /** The uids of the workloads for which a peer has created pods. */
@@ -80,14 +83,19 @@ export class HomePods implements HealRule {
     this.#replenished.clear();
   }
 
-  amend({ path, record, shown, arrived, versions }: Arrival): Amendment | null {
+  amend({ path, record, shown, arrived, versions, early }: Arrival): Amendment | null {
     if (shown === null && arrived !== null)
       this.#replenished.add(textAt(controllerReferenceOf(arrived), 'uid'));
     if (shown === null) return null;
+    const goesOn = arrived !== null && isSameObject(shown, arrived) && !isTerminating(arrived);
+    const isRestored = arrived !== null && isGivenUp(shown) && serves(arrived);
+    if (early !== null && (!goesOn || isRestored || isEvicted(arrived))) return early.postpone();
+    // The corrections of a large site take a while to arrive, and controllers must take in the last one, too.
+    if (isRestored) this.#absences.prolong();
+    if (goesOn && equal(statusOf(shown), statusOf(arrived))) return null;
     const subject = { record, node: nodeOf(shown), path };
     const knowledge = this.#absences.knowledge(record, subject.node, path);
-    // The corrections of a large site take a while to arrive, and controllers must take in the last one, too.
-    if (arrived !== null && isGivenUp(shown) && serves(arrived)) this.#absences.prolong();
+    early?.assume(this.#hasKnowledge(subject.node, knowledge));
     if (knowledge === 'informed' || isUnstarted(shown)) return null;
     if (arrived === null || !isSameObject(shown, arrived)) return this.#removal(subject, shown, arrived);
     if (subject.node !== nodeOf(arrived)) return null;
@@ -114,6 +122,10 @@ export class HomePods implements HealRule {
     const node = successor === null ? '' : nodeOf(successor);
     const mayRunElsewhere = node !== '' && this.#absences.knowledge(record, node, path) === 'informed';
     return mayRunElsewhere ? null : { object: shown, ...this.#reversal(subject, 'removed') };
+  }
+
+  #hasKnowledge(node: string, knowledge: Knowledge): Assumption {
+    return (record, path) => this.#absences.knowledge(record, node, path) === knowledge;
   }
 
   #isHome({ record, node, path }: Subject): () => boolean {

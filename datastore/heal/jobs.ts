@@ -111,6 +111,7 @@ export function jobRules(objects: Objects): HealRule[] {
   const arrivals = new Set<string>();
   const pods: HealRule = {
     resource: PODS,
+    runsEarly: true,
     amend({ path, shown, arrived: pod }) {
       if (shown !== null || pod === null || !isWaiting(pod)) return null;
       if (controllerOf(pod, 'batch/v1', 'Job') === undefined) return null;

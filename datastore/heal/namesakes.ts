@@ -35,6 +35,7 @@ export function inherits(winner: DecodedObject, loser: DecodedObject): boolean {
 export class Namesakes implements HealRule {
   readonly resource = '';
   readonly when = 'conflict';
+  readonly runsEarly = true;
   readonly #objects: Objects;
   readonly #ended: PodEnded;
   /** By the uid of a loser: that of the winner, or null if the dependents end. */
@@ -53,6 +54,7 @@ export class Namesakes implements HealRule {
 
   amend(arrival: Arrival): null {
     for (const loser of losersOf(arrival)) {
+      if (arrival.early !== null) return arrival.early.postpone();
       const winner = arrival.arrived!;
       this.#heirs.delete(winner.uid);
       const heir = inherits(winner, loser) ? winner.uid : null;

@@ -18,6 +18,7 @@ const workloadUidOf = (pod: DecodedObject): string | undefined =>
 /** It must see a change before `HomePods` amends it. */
 export class Replacements implements HealRule {
   readonly resource = PODS;
+  readonly runsEarly = true;
   readonly #absences: Absences;
   readonly #objects: Objects;
   readonly #namesakes: Namesakes;
@@ -36,7 +37,8 @@ export class Replacements implements HealRule {
     this.#evictedFrom.clear();
   }
 
-  amend({ path, record, shown, arrived }: Arrival): null {
+  amend({ path, record, shown, arrived, early }: Arrival): null {
+    if (early !== null) return isUnstarted(arrived!) || isTerminating(arrived) ? early.postpone() : null;
     if (arrived !== null && isUnstarted(arrived)) this.#waiting.set(path, record);
     if (shown === null || isTerminating(shown) || (arrived !== null && !isTerminating(arrived))) return null;
     const workload = workloadUidOf(shown);

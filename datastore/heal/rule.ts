@@ -16,6 +16,18 @@ export interface Arrival {
   readonly wasUnseen: boolean;
   /** If the key has siblings: those that are objects, including the ones that lose. */
   readonly versions: () => readonly DecodedObject[];
+  /** Set if the change is not being applied yet; see `HealRule.runsEarly`. */
+  readonly early: EarlyRun | null;
+}
+
+/** It is kept for each of thousands of changes, so it must not refer to a decoded object. */
+export type Assumption = (record: Authorship, path: string) => boolean;
+
+export interface EarlyRun {
+  /** Has all rules run again when the change is applied. */
+  postpone(): null;
+  /** The same, unless the assumption holds then. */
+  assume(assumption: Assumption): void;
 }
 
 /** What this replica shows instead, and then writes for the others. */
@@ -40,6 +52,12 @@ export interface HealRule {
    * `conflict`: those that are merged with a concurrent write, however short the cut or slow the link.
    */
   readonly when?: 'absence' | 'conflict' | 'either';
+  /**
+   * Whether `amend` may get an update of a sync batch while clients still write. Both objects exist then, and
+   * `wasUnseen` is not known. The rule must use `Arrival.early` before it notes anything, or reads anything but
+   * the objects. A change that no rule postpones is not reviewed.
+   */
+  readonly runsEarly?: boolean;
   /** Must not write. @returns null to let the change pass */
   amend?(arrival: Arrival): Amendment | null;
   /** Called with the path of each such change, when all that came with it are applied. It may write. */

@@ -40,9 +40,12 @@ export class EndangeredVolumes {
     {
       resource: '',
       when: 'conflict',
+      runsEarly: true,
       amend: (arrival) => {
         const losers = losersOf(arrival).filter(({ kind }) => kind !== 'Job');
-        if (losers.length > 0) this.#namesakes.set(arrival.path, losers);
+        if (losers.length === 0) return null;
+        if (arrival.early !== null) return arrival.early.postpone();
+        this.#namesakes.set(arrival.path, losers);
         return null;
       },
       review: (path) => this.#reviewOwner(path),

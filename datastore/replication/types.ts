@@ -29,7 +29,7 @@ export interface Write {
 /** Merges the conflicts of a sync batch before it is applied, and changes nothing. A replay does without. */
 export interface MergesOfBatch {
   /** @returns how many merges were not known from the call before */
-  prepare(arriving: Iterable<LogRecord>, storage: Storage): Generator<void, number>;
+  prepare(arriving: Iterable<LogRecord>): Generator<void, number>;
   /** The batch has been applied. */
   clear(): void;
 }

@@ -8,7 +8,7 @@
  *              of a sibling: varuint log and Lamport counter; of a value: i64 lease, bytes
  *
  * The entry of a sync batch follows much later, or after a crash never. So an empty note discards
- * those that still wait for their record.
+ * those that still wait for their record. Of several notes for one write, the last one counts.
  */
 import { rethrowBug } from '../base/assert.ts';
 import { Reader, Writer } from '../base/bytes.ts';

@@ -157,6 +157,11 @@ export class LogRecord {
     return this.#records.rows.originRevision.get(this.id);
   }
 
+  /** For a record in no log that was stored before its revision was known. */
+  set originRevision(revision: number) {
+    this.#records.rows.originRevision.set(this.id, revision);
+  }
+
   /** The encoded record. May read the disk. @throws DamagedError */
   get bytes(): Uint8Array {
     const { blobs } = this.#records;
@@ -235,7 +240,12 @@ export class LogRecord {
     return Math.min(this.cost, RECORD_OVERHEAD_BYTES + writes * WRITE_OVERHEAD_BYTES + bytes);
   }
 
-  /** Gives up the reference of `Records.add`. */
+  /** Keeps the record until `release`, or until the process ends. */
+  retain(): void {
+    this.#records.blobs.refer(this.id, 1);
+  }
+
+  /** Gives up the reference of `Records.add` or `retain`. */
   release(): void {
     this.#records.blobs.refer(this.id, -1);
   }

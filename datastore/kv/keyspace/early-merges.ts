@@ -7,15 +7,25 @@
  * the batch's retirements are announced first (replication/commit/sync-batch.ts).
  */
 import { unlessDamaged } from '../../disk/journal/errors.ts';
+import type { MergeResult } from '../../merge/heads.ts';
 import type { Merger } from '../../merge/merger.ts';
 import { compareStamps, Space, type LogRecord, type RecordWrite } from '../../replication/types.ts';
 import type { Storage } from '../../disk/tables/storage.ts';
-import { mergeHeads, summarize, type MergeSummary } from './merge-summary.ts';
-import { Sibling, supersedes, type Siblings } from './siblings.ts';
+import { mergeHeads, RestoredMerge, summarize, type MergeSummary } from './merge-summary.ts';
+import { Siblings, supersedes } from './siblings.ts';
 
 /** Rows are used again, so a write is named by its stamp, too. */
 const nameOf = (heads: readonly RecordWrite[]): string =>
   heads.flatMap(({ id, record }) => [id, record.log, record.lamport]).join();
+
+/** A write of the batch that will become a head of its key. */
+export interface ExpectedWrite {
+  readonly write: RecordWrite;
+  /** All heads after it. */
+  readonly heads: readonly RecordWrite[];
+  /** null if it will be the only head. */
+  readonly merge: { readonly siblings: Siblings; readonly result: MergeResult } | null;
+}
 
 export class EarlyMerges {
   readonly #merger: Merger;
@@ -30,9 +40,15 @@ export class EarlyMerges {
   /**
    * Merges in steps what these records would make siblings, unless the last call has done so.
    * @param arriving in the order in which they will be applied. No record may be freed meanwhile
+   * @param visit called in the step of each write whose key has a head already
    * @returns the number of merges
    */
-  *prepare(arriving: Iterable<LogRecord>, storage: Storage): Generator<void, number> {
+  *prepare(
+    arriving: Iterable<LogRecord>,
+    storage: Storage,
+    visit: (expected: ExpectedWrite) => void,
+  ): Generator<void, number> {
+    const merger = this.#merger;
     const earlier = this.#results;
     this.#results = new Map();
     /** By the id of a key: the ids of its heads after the records so far. */
@@ -40,7 +56,7 @@ export class EarlyMerges {
     let merges = 0;
     const add = (write: RecordWrite): void => {
       const present = storage.keys.of(write).write;
-      if (present === null || !this.#merger.appliesTo(write.key)) return;
+      if (present === null || !merger.appliesTo(write.key)) return;
       const before = expected.get(write.keyId)?.map((id) => storage.write(id)) ??
         this.#siblingsOf(write.key)?.heads.map((head) => head.write) ?? [present];
       const heads = headsAfter(before, write);
@@ -49,10 +65,15 @@ export class EarlyMerges {
         write.keyId,
         heads.map(({ id }) => id),
       );
-      if (heads.length === 1) return;
+      if (heads.length === 1) return visit({ write, heads, merge: null });
       const name = nameOf(heads);
-      if (!earlier.has(name)) merges++;
-      this.#results.set(name, earlier.get(name) ?? this.#merge(heads));
+      const siblings = new Siblings(write.key, heads);
+      const known = earlier.get(name);
+      const isKnown = known?.conditions === merger.conditions;
+      if (!isKnown) merges++;
+      const result = isKnown ? new RestoredMerge(known, siblings.heads) : mergeHeads(siblings.heads, merger);
+      this.#results.set(name, isKnown ? known : summarize(result, merger, merger.conditions));
+      visit({ write, heads, merge: { siblings, result } });
     };
     for (const record of arriving)
       for (const write of record.writes) {
@@ -72,12 +93,6 @@ export class EarlyMerges {
 
   clear(): void {
     this.#results.clear();
-  }
-
-  #merge(heads: readonly RecordWrite[]): MergeSummary {
-    const merger = this.#merger;
-    const siblings = heads.map((write) => new Sibling(write));
-    return summarize(mergeHeads(siblings, merger), merger, merger.conditions);
   }
 }
 

@@ -16,6 +16,7 @@ import type { ChangeFeed } from './change-feed.ts';
 import { forgetCollectedDeletions } from './collected-deletions.ts';
 import type { Compactor } from './compactor.ts';
 import type { ConflictListener } from './conflict.ts';
+import { EarlyOutcomes } from './early-outcomes.ts';
 import {
   addCopy,
   applyLastWriter,
@@ -81,6 +82,7 @@ export class KeyspaceSink implements RecordSink {
   /** Set by heal/healer.ts. */
   amend: Amend | null = null;
   readonly storage: Storage;
+  readonly earlyMerges: EarlyOutcomes | undefined;
   readonly #state: KeyspaceState;
   readonly #system: SystemSpace;
   readonly #siblings: SiblingIndex | null;
@@ -99,6 +101,8 @@ export class KeyspaceSink implements RecordSink {
     this.#system = parts.system;
     this.#siblings = parts.siblings;
     this.#outcomes = parts.outcomes;
+    this.earlyMerges =
+      parts.siblings === null ? undefined : new EarlyOutcomes(parts.state, parts.siblings, parts.outcomes);
     this.#feed = parts.feed;
     this.#compactor = parts.compactor;
     this.#onConflict = parts.onConflict;
@@ -192,6 +196,9 @@ export class KeyspaceSink implements RecordSink {
     if (placement === 'superseded') return false;
     const siblings = index.get(write.key);
     const result = siblings === undefined ? null : index.merge(siblings);
+    const early = this.earlyMerges!.use(entry, write, at.revision);
+    if (early === 'only-head') return this.#showOnlyHead(placed, index, at);
+    if (early !== null) return early !== 'unchanged';
     const read = (): Uint8Array | null =>
       result !== null ? result.value : write.valueLength < 0 ? null : write.value;
     const amended = this.#outcomes.amendmentOf(write, () => this.amend?.(write.key, record, read));
@@ -296,10 +303,6 @@ export class KeyspaceSink implements RecordSink {
   mergeBytes({ space, key }: Pick<Write, 'space' | 'key'>, valueLength: number): number {
     if (space !== Space.client || this.#siblings?.merger.appliesTo(key) !== true) return 0;
     return mergeBytesOf(valueLength, this.#state.keys.get(key), this.#siblings.get(key));
-  }
-
-  get earlyMerges(): RecordSink['earlyMerges'] {
-    return this.#siblings?.early;
   }
 
   countsAs({ space, key }: Write): number {

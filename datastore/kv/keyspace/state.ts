@@ -1,5 +1,5 @@
 import { errLeaderChanged } from '../../base/errors.ts';
-import type { RecordWrite, Write } from '../../replication/types.ts';
+import type { Key, RecordWrite, Write } from '../../replication/types.ts';
 import type { Changes } from '../../disk/tables/changes.ts';
 import type { KeyEntry } from '../../disk/tables/key-entry.ts';
 import { NO_LOG, Unlogged } from '../../disk/tables/key-version.ts';
@@ -98,6 +98,17 @@ export class KeyspaceState {
       this.storage.addUnlogged(stamp, revision, { key: entry.key, value, lease }),
       revision,
     );
+  }
+
+  /** Stores the bytes for such a version in advance. The caller must release the record. */
+  holdComputed(key: Key, value: Uint8Array | null, lease: bigint): RecordWrite {
+    const write = this.storage.addUnlogged({ log: NO_LOG, lamport: Unlogged.computed }, 0, {
+      key,
+      value,
+      lease,
+    });
+    write.record.retain();
+    return write;
   }
 
   /** Applies a write to its key without a revision of its own: it becomes part of the applied revision. */

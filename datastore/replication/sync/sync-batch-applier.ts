@@ -5,8 +5,8 @@
  *
  * 1. check    every update is decoded and validated, one time slice after the other
  * 2. stage    the updates go to the journal as `batchPart` entries, which have no effect by themselves
- * 3. prepare  they are read back and applied to the documents, and their conflicts are merged; clients still
- *             write, to another document
+ * 3. prepare  they are read back and applied to the documents, their conflicts are merged, and the outcomes go
+ *             to the journal (kv/keyspace/early-outcomes.ts); clients still write, to another document
  * 4. quiesce  new writes wait until everything applied earlier is durable; those records were written without
  *             knowledge of the batch, so they must precede it in the journal
  * 5. apply    the keyspace is changed in steps, with other work in between; nothing of the batch is visible
@@ -264,10 +264,10 @@ export class SyncBatchApplier {
 
   *#preparation(batch: BatchEffects): Generator<void, PreparedBatch> {
     const prepared = yield* this.#state.prepareStaged(batch);
-    const { earlyMerges, storage } = this.#ports.sink;
+    const { earlyMerges } = this.#ports.sink;
     // Each further round merges the keys that clients wrote during the last, as long as they get fewer.
     for (let before = Infinity; earlyMerges !== undefined;) {
-      const merges = yield* earlyMerges.prepare(prepared.changes.addedInOrder(), storage);
+      const merges = yield* earlyMerges.prepare(prepared.changes.addedInOrder());
       if (merges <= FEW_MERGES || merges > before / 2) break;
       before = merges;
     }
