@@ -124,6 +124,13 @@ export const longSuites: readonly Suite[] = [
     },
   ),
   suite(
+    'operator/witness',
+    'Two replicas with spec.witness go through a lost node, a lost witness, updates and a lost volume',
+    ['e2e/operator/witness/main.ts'],
+    15,
+    { tools: ['etcd', 'k8s', 'kubelet', 'cluster', 'helm'], debian: ['containers'], root: true, long: true },
+  ),
+  suite(
     'operator/readiness',
     'helm --wait for broken and sound stores, and no failed connection in an update, an eviction or a scale-in',
     ['e2e/operator/readiness/main.ts'],

@@ -25,6 +25,7 @@ export interface StoreObject extends KubeObject {
     readonly group?: string;
     readonly groupKind?: string;
     readonly voters?: readonly string[];
+    readonly witness?: { readonly inSync: readonly string[]; readonly problem?: string };
     readonly drain?: { readonly ordinal: number; readonly pod: string; readonly phase: string };
     readonly conditions?: readonly Condition[];
     readonly replicaStatus?: readonly {

@@ -40,11 +40,6 @@ export const packages: readonly TestPackage[] = [
         ['edgestore', 'group'],
       ],
       [
-        /AddAsLearnerWithOneMemberDown/,
-        'it expects that no member can be added while one of three is down, but a majority can add one; ' +
-          'the new member also has an address outside of the machine, to which replicas would connect',
-      ],
-      [
         /MixVersions|ReleaseUpgrade|ClusterUpgrade/,
         'consensus: it forms a Raft cluster with an earlier etcd',
       ],

@@ -1,6 +1,7 @@
 /** Runs etcd's own black-box suite (module go.etcd.io/etcd/tests/v3, tag e2e). */
 import { cpSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../../support/edgestore.ts';
@@ -42,6 +43,11 @@ const MAY_FAIL_TIMEOUT_SECONDS = 120;
  */
 const LOCK_PORT = 19_999;
 
+/** It adds a member at 10.0.0.12, which may be somebody else's machine. */
+const NEEDS_ISOLATION = 'TestCtlV3MemberAddAsLearnerWithOneMemberDown';
+
+const hasOnlyLoopback = (): boolean => Object.keys(networkInterfaces()).join() === 'lo';
+
 async function acquireLock(): Promise<Server> {
   for (;;) {
     const server = await new Promise<Server | undefined>((resolve) => {
@@ -77,6 +83,10 @@ export async function runSuite(
       .filter((name) => /^Test/.test(name) && (options.tests?.test(name) ?? true));
     const all: TestResult[] = [];
     for (const test of tests) {
+      if (test === NEEDS_ISOLATION && !hasOnlyLoopback()) {
+        console.log(`${test} runs only in a network namespace that has nothing but loopback`);
+        continue;
+      }
       let results: TestResult[] = [];
       for (let attempt = 0; attempt <= options.retries; attempt++) {
         results = await runTest(target, binary, cwd, test, options);
