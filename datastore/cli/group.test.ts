@@ -136,3 +136,18 @@ test.each([
   expect(printed).toEqual([]);
   expect((await statusOf(a)).includes('Group main is a merging group')).toBe(flags.length > 0);
 });
+
+test('a lost witness raises an alarm, but the voters stay healthy and ready', async () => {
+  const [a, b, witness] = await newTrio();
+  await replicas.startAll([witness], []);
+  await replicas.startAll([a, b], ['--group=main', `--witness=${witness.client}`]);
+  await untilStatus(a, 'In sync: a, b. Either voter may fail.');
+  expect(await metrics(a)).toMatch(/^edgestore_group_no_failover 0$/m);
+
+  await replicas.kill(witness);
+  await untilStatus(a, '(out of reach)');
+  expect(await statusOf(a)).toContain('noFailover');
+  expect(await statusOf(a)).toContain('the witness cannot be used');
+  expect(await metrics(a)).toMatch(/^edgestore_group_no_failover 1$/m);
+  for (const path of ['/health', '/readyz']) expect((await fetch(a.client + path)).status).toBe(200);
+});
