@@ -77,7 +77,7 @@ test('docs/README.md links to every document in docs/, or to its folder', () => 
 /** Flags of other programs that documents mention. */
 const OTHERS = new Set(
   `
-  --use-largepages --datastore-endpoint
+  --use-largepages --datastore-endpoint --learner
   --all-namespaces --cluster-cidr --pod-cidr --allocate-node-cidrs --etcd-servers --etcd-prefix
   --etcd-cafile --etcd-certfile --etcd-keyfile --node-monitor-grace-period --unhealthy-zone-threshold --keys-only
   --leader-elect-lease-duration --default-unreachable-toleration-seconds
