@@ -37,7 +37,7 @@ test('each site has its own keys, and loses them when it is removed', async () =
   await expectReading(paris(), null, true);
   await write(paris(), 'of paris');
   await expect(paris('../berlin/main').read()).rejects.toThrow('the name of the group is not valid');
-  await hub.fleet('remove', 'paris', '--yes');
+  await hub.fleet('remove', 'paris');
   await until('the site is refused', () =>
     paris()
       .read()

@@ -6,8 +6,11 @@
 import assert from 'node:assert/strict';
 import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { status } from '@grpc/grpc-js';
 import { parseEndpoint } from '../../../datastore/cli/client.ts';
 import { StoreClient } from '../../../datastore/cli/mirror/store-client.ts';
+import { Connection } from '../../../datastore/cli/witness/connection.ts';
+import { readMarked } from '../../../datastore/cli/witness/history-mark.ts';
 import { LOG_ENTRIES_MIN } from '../../../datastore/cli/witness/remote-store.ts';
 import { expectReading, witnessContract, write } from '../../../datastore/testing/witness-key.contract.ts';
 import { checkOutProgram } from '../../support/checkout.ts';
@@ -30,9 +33,10 @@ import {
 runOnly(parseArgs({ options: { only: { type: 'string' } } }).values.only);
 
 const RELEASE_0_8 = 'ddfa3be442f33bc8495c71deb3cad5431fdb50e0';
+const NO_FILES = { caFile: '', certFile: '', keyFile: '' };
 
 const clientOf = ({ cluster }: StoreServer): StoreClient =>
-  new StoreClient(parseEndpoint(cluster.endpoints[0]!, false), { caFile: '', certFile: '', keyFile: '' });
+  new StoreClient(parseEndpoint(cluster.endpoints[0]!, false), NO_FILES);
 
 /** Adds entries that change no key to etcd's log, until the log itself shows a restore no longer. */
 async function hideRestore(server: StoreServer): Promise<void> {
@@ -66,6 +70,21 @@ await step('restarts do not hide the restore of a new etcd, and nothing does onc
   await expectReading(key, 'both', false);
   await hideRestore(server);
   await expectReading(await server.open(), 'both', false);
+});
+
+await step('the mark is the same if etcd denies its status, as 3.6.8 does', async () => {
+  await using server = await StoreServer.start(etcdLauncher());
+  await until('etcd has set its version', 30, async () =>
+    (await server.etcdctl('endpoint', 'status', '-wjson')).includes('storageVersion'),
+  );
+  const connection = new Connection(parseEndpoint(server.cluster.endpoints[0]!, false), NO_FILES);
+  const { mark } = await readMarked(connection, KEY, Infinity);
+  const call = connection.call.bind(connection);
+  connection.call = (method, ...rest) =>
+    method === 'Maintenance/Status'
+      ? Promise.reject({ code: status.PERMISSION_DENIED })
+      : call(method, ...rest);
+  assert.deepEqual((await readMarked(connection, KEY, Infinity)).mark, mark);
 });
 
 await step('a hub notes the restore of its etcd while the site is off', async () => {
