@@ -386,6 +386,20 @@ export const longSuites: readonly Suite[] = [
     { tools: ['etcd'], root: true, long: true },
   ),
   suite(
+    'group/witness-keys',
+    "A witness's key shows a restore at every kind of store, and unfit stores are refused",
+    ['e2e/group/witness/keys.ts'],
+    15,
+    { tools: ['etcd'], long: true },
+  ),
+  suite(
+    'group/witness-pairs',
+    'With every kind of witness, either voter may die, and no stale one wins',
+    ['e2e/group/witness/pairs.ts'],
+    15,
+    { tools: ['etcd'], long: true },
+  ),
+  suite(
     'group/restore-apart',
     'Members that were restored and started without reaching each other raise an alarm',
     ['e2e/group/restore.ts', '--only', 'alarm'],

@@ -200,6 +200,13 @@ export const suites: readonly Suite[] = [
     { tools: ['etcd'], lane: 'second', root: true },
   ),
   suite(
+    'group/witness',
+    'With a hub on etcd as the witness, either voter may die, and no stale one wins',
+    ['e2e/group/witness/pairs.ts', '--only', 'a hub on etcd'],
+    5,
+    { tools: ['etcd'], lane: 'second' },
+  ),
+  suite(
     'group/restore',
     'A restore at every member gives one store or a refusal',
     ['e2e/group/restore.ts', '--only', 'one store|at most one'],
