@@ -8,6 +8,7 @@ const SLOW = [
   // Seeded runs: simulated clusters, fuzzing, random schedules.
   '**/datastore/testing/(simulation|fuzz)/**/*.test.ts',
   '**/*.random.test.ts',
+  '**/datastore/group/(witness/witness|repeated-locks).test.ts',
   '**/datastore/disk/journal/crash.test.ts',
   '**/datastore/replication/storm.test.ts',
   '**/datastore/kv/txn/model.test.ts',

@@ -35,7 +35,7 @@ export interface GroupStatus {
   readonly kind?: GroupKind;
   /** The names of the members that vote. Only in a quorum group, where `hasMajority` counts these. */
   readonly voters?: readonly string[];
-  /** Only at a member with `--witness`, or in a group that still has one. */
+  /** Only at a member with `--witness`, or in a group that still has one. Not at a third member. */
   readonly witness?: WitnessStatus;
 }
 

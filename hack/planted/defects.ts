@@ -27,6 +27,18 @@ const FLEET_SIMULATION = 'datastore/fleet/simulation.random.test.ts';
 
 export const plantedDefects: readonly PlantedDefect[] = [
   {
+    name: 'a replay forgets a tail that was discarded before',
+    file: 'datastore/store/tails.ts',
+    edit: ['this.#cut(note.after, at)', 'this.#cut(note.after, 0)'],
+    test: ['datastore/group/quorum/quorum.test.ts', 'stays discarded through a crash'],
+  },
+  {
+    name: 'the only voter in sync may not claim with a full disk',
+    file: 'datastore/group/witness/witness.ts',
+    edit: ['(isFit || namesOnly(value, disk))', 'isFit'],
+    test: ['datastore/group/witness/witness.test.ts', 'restarts with a full disk'],
+  },
+  {
     name: 'a large JSON response is encoded at once',
     file: 'datastore/api/codec/long-responses.ts',
     edit: ['endOfPart(kvs, 0, keysOnly) === kvs.length', 'true'],
@@ -477,11 +489,6 @@ export const simulatedDefects: readonly Defect[] = [
     name: 'simulated quorum: a follower of five voters takes its own copy for a quorum',
     file: 'datastore/group/quorum/follower.ts',
     edit: ['if (isCommitted)', 'if (voters.length > 0)'],
-  },
-  {
-    name: 'simulated quorum: a replay forgets a tail that was discarded before',
-    file: 'datastore/store/tails.ts',
-    edit: ['this.#cut(note.after, at)', 'this.#cut(note.after, 0)'],
   },
   {
     name: 'simulated quorum: a primary reads without a round',

@@ -15,7 +15,8 @@ export class Partner {
   readonly #parts: GroupParts;
   #primary: Primary | null = null;
   /** When the two last worked together, or this replica began to wait for that. */
-  #togetherMs: number | null = null;
+  #togetherMs = 0;
+  #lookedMs = -Infinity;
   /** A round that began after this primary's last answer alone. */
   #jointRound = Infinity;
 
@@ -38,7 +39,10 @@ export class Partner {
     if (primary !== this.#primary || isAlone || voter === undefined) this.#jointRound = Infinity;
     if (primary !== this.#primary) this.roleSinceMs = this.#togetherMs = nowMs;
     this.#primary = primary;
-    if (voter === undefined || follower !== null || this.#togetherMs === null) this.#togetherMs = nowMs;
+    // A replica that has stalled must not take that for the other voter's silence: it may be about to die.
+    const hasStalled = nowMs - this.#lookedMs > timeoutMs / 3;
+    this.#lookedMs = nowMs;
+    if (voter === undefined || follower !== null || hasStalled) this.#togetherMs = nowMs;
     this.isMissed = this.keepsUp = this.holdsAll = false;
     if (voter === undefined) return;
 

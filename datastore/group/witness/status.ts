@@ -55,10 +55,9 @@ function keyProblem({ store }: GroupParts, { contact, verdict }: WitnessFacts): 
 
 function voterProblem({ store, roster }: GroupParts, facts: WitnessFacts, inSync: string[]): string | null {
   const { partner, told, verdict } = facts;
-  if (store.entries.lineage.voters.length < 2) return 'the group has only one voter';
+  if (partner.voter === undefined) return 'the group has only one voter';
   if (inSync.length < 2)
     return `only ${inSync[0] ?? 'another member'} is known to have all acknowledged writes`;
-  if (partner.voter === undefined) return null;
   const name = roster.namesOf([partner.voter]).join();
   if (!store.disk.isWritable) return "this replica's disk is full";
   if (!partner.keepsUp) return `this replica and ${name} do not confirm each other's writes`;

@@ -260,3 +260,36 @@ test(
     await scene.world.whole();
   }),
 );
+
+test(
+  'a survivor that restarts with a full disk takes deletions',
+  inPair(async (scene, { a, b }) => {
+    scene.kill(b);
+    await expectWrites(scene, a);
+    a.disk.files.options.capacityBytes = a.disk.files.usedBytes + 30_000;
+    while (a.process.store.diskShortage === null) await writeUntilFull(scene.world, a);
+    scene.kill(a);
+    scene.start(a);
+    expect((await scene.client.insist('delete', { key: Buffer.from('k') }, a)).deleted).toBe(1n);
+  }),
+);
+
+test(
+  'a primary does not blame the other machine for its own stall',
+  inPair(async (scene, { a, b }) => {
+    a.process.scheduler.pause();
+    await scene.wait(0.8 * TIMEOUT_MS);
+    a.process.scheduler.resume(true);
+    await scene.wait(100);
+    scene.kill(a);
+    await expectWrites(scene, b);
+  }),
+);
+
+test(
+  'a third member is a learner, which gives no verdict on the witness',
+  inGroup({ sites: [3], quorum: 'at once', witness: true }, async ({ world }) => {
+    const learners = world.machines.map(groupOf).filter(({ isLearner }) => isLearner);
+    expect(learners.map(({ status }) => status.witness)).toEqual([undefined]);
+  }),
+);

@@ -59,6 +59,9 @@ export class Witness {
 
   get status(): WitnessStatus | null {
     if (this.#contact === null && this.#id === 0) return null;
+    // A learner does not hear what the voters have read.
+    const { voters } = this.#parts.store.entries.lineage;
+    if (voters.length === 2 && this.#partner.voter === undefined) return null;
     const [contact, verdict, partner] = [this.#contact, this.#verdict, this.#partner];
     return witnessStatus(this.#parts, { contact, verdict, partner, told: this.#told, isAlone: this.isAlone });
   }
@@ -90,7 +93,7 @@ export class Witness {
     partner.look(roles, wasAlone);
     this.#needsClaim = partner.isMissed || (wasAlone && partner.voter !== undefined && !partner.keepsUp);
     const isOverridden = roster.heard.some(({ generation }) => generation > this.#generation);
-    if (this.#contact?.isBusy === false) this.#call(this.#contact, isFit && !isOverridden);
+    if (this.#contact?.isBusy === false) this.#call(this.#contact, { isFit, isOverridden });
   }
 
   /**
@@ -149,7 +152,7 @@ export class Witness {
     return !isBusy && reading !== null && (failure === null || clock.monotonicMs() - endedMs > timeoutMs / 2);
   }
 
-  #call(contact: Contact, mayClaim: boolean): void {
+  #call(contact: Contact, { isFit, isOverridden }: { isFit: boolean; isOverridden: boolean }): void {
     const { store, clock, timeoutMs } = this.#parts;
     const [disk, partner, value] = [this.#disk, this.#partner, this.#verdict?.value];
     if (this.#newId !== null) {
@@ -161,6 +164,8 @@ export class Witness {
     const idleTimeouts = (clock.monotonicMs() - contact.endedMs) / timeoutMs;
     if (value?.inSync.includes(disk) === true && this.#mayWrite(contact)) {
       const next = { ...this.#own, epoch: value.epoch + 1 };
+      // An unfit voter leaves the key to the other, if that one can claim at all.
+      const mayClaim = !isOverridden && (isFit || namesOnly(value, disk));
       if (this.#needsClaim && !this.hasClaim && mayClaim) {
         this.#claim = { id: next.id, epoch: next.epoch, isGranted: false };
         return contact.swap({ ...next, inSync: [disk] });
