@@ -28,6 +28,8 @@ export const groupLimits = {
   terms: 64,
   /** An entry with more bytes of records is sent without them, and followers fetch them in pieces. */
   entry_frame_bytes: 8 * 1_048_576,
+  /** A busy primary collects writes until its last entry is committed, but at most this long. */
+  entry_pause_ms: 10,
   /** The primary of a quorum group keeps this much for followers that lag. They skip older entries. */
   kept_rounds: 1_024,
   kept_frame_bytes: 16 * 1_048_576,

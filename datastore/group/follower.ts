@@ -18,6 +18,8 @@ export abstract class Follower {
   #question: { revision: number; readonly answer: PromiseWithResolvers<void> } | null = null;
   readonly #asked = new Map<number, PromiseWithResolvers<void>>();
   #questions = 0;
+  /** As in etcd, the next question waits for the answer to this one, so that more reads share it. */
+  #awaitedId = 0;
 
   constructor(parts: GroupParts, primary: number, session: number) {
     this.parts = parts;
@@ -60,11 +62,13 @@ export abstract class Follower {
   }
 
   beforeSend(): void {
-    if (this.#question === null) return;
+    if (this.#question === null || this.#asked.has(this.#awaitedId)) return;
     const { revision, answer } = this.#question;
     const id = ++this.#questions;
     this.#question = null;
     this.#asked.set(id, answer);
+    // To move above a revision, the primary must write. Other reads need not wait for that.
+    if (revision === 0) this.#awaitedId = id;
     this.send({ type: 'ask', session: this.session, id, revision });
   }
 
@@ -78,6 +82,7 @@ export abstract class Follower {
         return this.copy.addValues(message.values);
       case 'told':
         this.#asked.get(message.id)?.resolve(this.rounds.wait(message.round));
+        if (this.#question !== null) this.parts.mesh.schedule();
         return void this.#asked.delete(message.id);
       case 'dismissed':
         return this.end();

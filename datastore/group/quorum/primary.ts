@@ -42,6 +42,8 @@ export class QuorumPrimary extends Primary {
   #openingRound = Infinity;
   /** When the newest committed round began. */
   #provenMs = -Infinity;
+  /** The last round without writes in this tick. The next waits for its commit, so that more reads share it. */
+  #emptyRound = 0;
 
   /** @param voters those that have elected it */
   constructor(parts: GroupParts, term: number, voters: readonly Voter[], witness: Witness) {
@@ -76,6 +78,7 @@ export class QuorumPrimary extends Primary {
   }
 
   override tick(wasPaused: boolean): void {
+    this.#emptyRound = 0;
     super.tick(wasPaused);
     this.review();
   }
@@ -109,7 +112,10 @@ export class QuorumPrimary extends Primary {
   beforeSend(): void {
     const { last } = this.#backlog;
     if (!this.isRunning || last === undefined) return;
-    if (this.wantsRound) this.#add(last.entry, null);
+    if (this.wantsRound && (this.confirmed.reached >= this.#emptyRound || !this.isOpen)) {
+      this.#add(last.entry, null);
+      this.#emptyRound = this.round;
+    }
     let sent = this.confirmed.reached;
     for (const [slot, feed] of this.feeds) {
       const session = this.#sessions.get(slot)!;

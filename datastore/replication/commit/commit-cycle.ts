@@ -1,4 +1,5 @@
 /** What happens before, during and after each group commit. */
+import { groupLimits } from '../../base/group-limits.ts';
 import type { Collector } from '../gc/collector.ts';
 import type { LogAdoption } from '../gc/log-adoption.ts';
 import type { LogUpdate } from '../log/log-update.ts';
@@ -82,10 +83,14 @@ export class CommitCycle {
         adoption.copiesDurable(point.vector);
         seal?.durable();
       },
-      committed: () => {
+      committed: (pause) => {
         const { outbox, collector, requestCommit } = this.#parts;
         const { ownUpdates } = prepared;
         settlement.after(() => outbox.send(ownUpdates, point.vector, point.newestRetirement));
+        // An entry costs each member several times as much as a write in it. So if writes come together, the
+        // next ones are collected while the followers are busy with these.
+        if (seal !== null && ownUpdates.records.some((count) => count > 1))
+          settlement.after(pause(groupLimits.entry_pause_ms));
         // Maintenance is done in small transactions, so that writes never wait long, until none is left.
         if (adoption.hasWork || (prepared.collected && collector.hasWork(state.ownLog))) requestCommit();
       },

@@ -7,13 +7,16 @@ import { markReported } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../host/host.ts';
 import { DiskFullError, type Address, type Journal } from '../../disk/journal/types.ts';
 
+/** Delays the next write until the returned function is called, but at most `maxMs`. */
+export type Pause = (maxMs: number) => () => void;
+
 /** The content of one journal write. */
 export interface CommitGroup {
   readonly entries: readonly Uint8Array[];
   /** Called when the entries are on stable storage, before the callers are told. */
   durable(addresses: readonly Address[]): void;
   /** Called after the callers have been told. */
-  committed(): void;
+  committed(pause: Pause): void;
 }
 
 type Completion = PromiseWithResolvers<void>;
@@ -42,6 +45,7 @@ export class GroupCommit {
   /** Callers of `untilDiskFull`. */
   readonly #untilFull = new Set<() => void>();
   #retry: Timer | null = null;
+  #pauseTimer: Timer | null = null;
   #failure: unknown = null;
   #stopped = false;
 
@@ -131,6 +135,22 @@ export class GroupCommit {
   stop(): void {
     this.#stopped = true;
     this.#retry?.cancel();
+    this.#pauseTimer?.cancel();
+  }
+
+  readonly #pause: Pause = (maxMs) => {
+    const resume = (): void => {
+      if (this.#pauseTimer !== timer) return;
+      timer.cancel();
+      this.#pauseTimer = null;
+      if (this.#next !== null) this.#schedule();
+    };
+    const timer = (this.#pauseTimer = this.#clock.after(maxMs, resume));
+    return resume;
+  };
+
+  get #mustWait(): boolean {
+    return this.#writing !== null || this.#pauseTimer !== null;
   }
 
   #rejected(): Promise<void> {
@@ -140,7 +160,7 @@ export class GroupCommit {
   }
 
   #schedule(): void {
-    if (this.#scheduled || this.#writing !== null || this.#journal === null) return;
+    if (this.#scheduled || this.#mustWait || this.#journal === null) return;
     this.#scheduled = true;
     // Not at once, so that requests which arrived together form one group.
     this.#clock.soon(() => {
@@ -150,7 +170,7 @@ export class GroupCommit {
   }
 
   #flush(): void {
-    if (this.#writing !== null || this.#failure !== null || this.#stopped) return;
+    if (this.#mustWait || this.#failure !== null || this.#stopped) return;
     let group: CommitGroup | null;
     const callers = this.#next ?? newCompletion();
     this.#next = null;
@@ -191,7 +211,7 @@ export class GroupCommit {
     this.#writing = null;
     group.durable(addresses);
     callers.resolve();
-    group.committed();
+    group.committed(this.#pause);
     if (this.#next !== null && !this.#scheduled) this.#flush();
   }
 }
