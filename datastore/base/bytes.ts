@@ -40,6 +40,11 @@ export function concatBytes(
 
 /** A larger buffer of a writer is released. */
 const KEPT_BYTES = 8 * 1_048_576;
+const SLAB_BYTES = 32_768;
+
+/** Not Node's pool, a slab of which is kept by each message that waits on a slow link. */
+let slab = new ArrayBuffer(0);
+let slabUsedBytes = 0;
 
 /**
  * Writes into a buffer that grows as needed. Results are plain `Uint8Array`s, because Yjs rejects `Buffer`s.
@@ -48,8 +53,22 @@ export class Writer {
   #buffer: Buffer;
   #at = 0;
 
-  constructor(capacity = 256) {
-    this.#buffer = Buffer.from(new ArrayBuffer(capacity));
+  constructor(capacity: number | Buffer = 256) {
+    this.#buffer = typeof capacity === 'number' ? Buffer.from(new ArrayBuffer(capacity)) : capacity;
+  }
+
+  /**
+   * For bytes that are dropped within moments. A buffer of their own would cost more than writing them, so they
+   * get a part of a slab, all of which stays in memory as long as they do.
+   */
+  static shortLived(capacity: number): Writer {
+    if (capacity > SLAB_BYTES / 4) return new Writer(capacity);
+    if (slabUsedBytes + capacity > slab.byteLength) {
+      slab = new ArrayBuffer(SLAB_BYTES);
+      slabUsedBytes = 0;
+    }
+    slabUsedBytes += capacity;
+    return new Writer(Buffer.from(slab, slabUsedBytes - capacity, capacity));
   }
 
   get length(): number {

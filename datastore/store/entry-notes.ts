@@ -26,7 +26,7 @@ export type EntryNote =
 const KINDS = ['begin', 'end', 'lineage', 'reset', 'discard', 'disown'] as const;
 
 export function encodeEntryNote(note: EntryNote): Uint8Array {
-  const w = new Writer(32).u8(KINDS.indexOf(note.kind));
+  const w = Writer.shortLived(40).u8(KINDS.indexOf(note.kind));
   switch (note.kind) {
     case 'begin':
       return w.varuint(note.term).view();

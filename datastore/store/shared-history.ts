@@ -142,7 +142,7 @@ export class SharedHistory {
   /** No other change may be partly applied. */
   add(piece: Piece): void {
     this.#add(piece);
-    this.#note(writePiece(new Writer(64 + 96 * piece.versions.length).u8(Kind.piece), piece).view());
+    this.#note(writePiece(Writer.shortLived(64 + 96 * piece.versions.length).u8(Kind.piece), piece).view());
   }
 
   /** Drops the versions above a revision, or all for 0. The steps are for `WriteQueue.apply`. */

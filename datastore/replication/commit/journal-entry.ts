@@ -77,7 +77,7 @@ type UpdateInEntry = readonly [update: Uint8Array, offset: number];
 export function encodeEntry(entry: JournalEntry): EncodedEntry {
   const updates: UpdateInEntry[] = [];
   const applies = entry.kind === 'commit' ? entry.updates : entry.kind === 'batchEnd' ? null : NO_UPDATES;
-  return { bytes: writeEntry(new Writer(capacityFor(entry)), entry, updates), updates, applies };
+  return { bytes: writeEntry(Writer.shortLived(capacityFor(entry)), entry, updates), updates, applies };
 }
 
 /** Like `decodeEntry`, but only for the two kinds that are cheap to decode. @returns null for all others */

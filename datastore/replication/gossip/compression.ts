@@ -14,18 +14,24 @@ export const SECRET_MARK = '\x12\x06Secret';
  * Whoever can write keys and see the sizes of packets could guess a secret from how well the guess is
  * compressed. These are found in a Secret as protobuf and as JSON, in the records of users, and in the calls
  * with a password that a follower passes on.
+ *
+ * Node finds up to seven bytes several times as fast as more, if the first of them is rare. So each mark comes
+ * with its rarest byte, and the part that begins there is looked for first.
  */
-const SECRET_MARKS = [
-  SECRET_MARK,
-  '"kind":"Secret"',
-  'auth/fact/',
-  '\x07UserAdd',
-  '\x12UserChangePassword',
-].map((text) => Buffer.from(text));
+const SECRET_MARKS = Object.entries({
+  [SECRET_MARK]: 'S',
+  '"kind":"Secret"': 'S',
+  'auth/fact/': 'h',
+  '\x07UserAdd': 'U',
+  '\x12UserChangePassword': 'U',
+}).map(([text, rarest]) => {
+  const whole = Buffer.from(text);
+  return { whole, part: whole.subarray(whole.indexOf(rarest)).subarray(0, 7) };
+});
 
 export function hasSecret({ buffer, byteOffset, length }: Uint8Array): boolean {
   const bytes = Buffer.from(buffer, byteOffset, length);
-  return SECRET_MARKS.some((mark) => bytes.includes(mark));
+  return SECRET_MARKS.some(({ whole, part }) => bytes.includes(part) && bytes.includes(whole));
 }
 
 export const isCompressible = (message: Uint8Array): boolean =>

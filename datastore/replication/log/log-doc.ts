@@ -134,10 +134,7 @@ export class LogDoc {
    * @param lamport the highest Lamport counter that the owner has used
    */
   write(records: readonly LogRecord[], remove: readonly SegmentPrefix[], lamport: number): LogUpdate {
-    assert(
-      this.#owned && this.#doc.clientID === this.client,
-      `only its owner may write to ${logName(this.log)}`,
-    );
+    assert(this.#owned && this.#doc.clientID === this.client, 'only its owner may write to a log');
     assert(
       remove.every(({ segment }) => segment.sealed),
       'records are removed only from sealed segments',
@@ -176,7 +173,7 @@ export class LogDoc {
    * @throws MalformedError if it cannot be decoded, or does not lead to the clock that it states
    */
   apply({ fromClock, toClock, lamport, update }: LogUpdate): Pick<DocChanges, 'added' | 'removed'> {
-    assert(!this.#owned, `only its owner may write to ${logName(this.log)}`);
+    assert(!this.#owned, 'only its owner may write to a log');
     assert(fromClock <= this.clock, 'updates are applied without gaps');
     const changes = this.#doc.transact((transaction) => this.#applyAndHollow(transaction, update));
     const expected = Math.max(this.clock, toClock);
@@ -375,10 +372,7 @@ export class LogDoc {
 
   #readClock(): void {
     const { store } = this.#doc;
-    assert(
-      store.pendingStructs === null && store.pendingDs === null,
-      `Yjs must not hold pending structs of ${logName(this.log)}`,
-    );
+    assert(store.pendingStructs === null && store.pendingDs === null, 'Yjs must not hold pending structs');
     this.clock = Y.getState(store, this.client);
   }
 }
