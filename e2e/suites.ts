@@ -201,10 +201,10 @@ export const suites: readonly Suite[] = [
   ),
   suite(
     'group/witness',
-    'With a hub on etcd as the witness, either voter may die, and no stale one wins',
-    ['e2e/group/witness/pairs.ts', '--only', 'a hub on etcd'],
+    "A witness's key shows a restore at etcd and at a hub",
+    ['e2e/group/witness/keys.ts', '--only', 'holds at (etcd|a hub on EdgeStore)'],
     5,
-    { tools: ['etcd'], lane: 'second' },
+    { tools: ['etcd'] },
   ),
   suite(
     'group/restore',

@@ -12,11 +12,16 @@ type Parts = Pick<ReplicaParts, 'settings' | 'host' | 'store'>;
 /** A system key, which is in no backup and no import. */
 const STORE_ID_KEY = 'store-id';
 
+/** About the size of a witness's key with its value. */
+const SWAP_BYTES = 512;
+
+/** @throws EtcdError if the store has no space for a swap, so that no group relies on it */
 export async function reportHistory(parts: Parts): Promise<HistoryReport> {
   const { settings, store } = parts;
   const isSingle = store.membership.configuration.members.length === 1;
   const merges = isSingle ? null : whyItMerges(store);
   if (merges !== null) return { merges };
+  store.quota.check(SWAP_BYTES);
   // A generation of a quorum group loses no write, and neither does the log of a single replica.
   const id = store.entries.isUsed
     ? `${await storeId(parts)}-${store.history.state!.generation!}`

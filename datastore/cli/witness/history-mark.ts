@@ -93,6 +93,9 @@ async function positionOf(connection: Connection, deadlineMs: number): Promise<P
     if (code !== status.PERMISSION_DENIED) throw error;
     return atEtcd(await indexFromPage(connection, deadlineMs));
   }
+  const [, alarm] = /alarm:\s*(\w+)/.exec(response.errors.join()) ?? [];
+  if (alarm !== undefined)
+    throw new UnfitWitnessError(`the store takes no writes: it has the alarm ${alarm}`);
   const report = historyReportIn(response);
   if (report === null) return atEtcd(Number(response.raftIndex));
   if ('merges' in report)

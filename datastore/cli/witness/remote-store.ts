@@ -28,6 +28,9 @@ const tickets = struct({ stored: orNull(text(Infinity)), mark: historyMark });
 export const LOG_ENTRIES_MIN = 1_000;
 const PUTS_AT_ONCE = 100;
 
+/** The connections whose last write was accepted. */
+const writers = new WeakSet<Connection>();
+
 export class RemoteWitnessStore implements WitnessStore {
   readonly #endpoints: Endpoints;
   readonly #ownCluster: string | undefined;
@@ -51,6 +54,8 @@ export class RemoteWitnessStore implements WitnessStore {
       const { value, mark: written } = contentsOf(key, stored);
       if (written === null) return { value, isIntact: false, ticket };
       if (await continues(written)) {
+        // Otherwise a user who may only read would be found out at the failover.
+        if (!writers.has(connection)) await touch(connection, key, deadlineMs);
         if (mark.id === '') void this.#lengthenLog(key, LOG_ENTRIES_MIN - mark.index);
         return { value, isIntact: true, ticket };
       }
@@ -76,13 +81,8 @@ export class RemoteWitnessStore implements WitnessStore {
   async #lengthenLog(key: string, entries: number): Promise<void> {
     if (entries <= 0 || this.#isLengthening) return;
     this.#isLengthening = true;
-    const put = PutRequest.encode(
-      PutRequest.fromPartial({ key: Buffer.from(key), ignore_value: true }),
-    ).finish();
     const putSome = (connection: Connection, deadlineMs: number): Promise<unknown> =>
-      Promise.all(
-        Array.from({ length: PUTS_AT_ONCE }, () => connection.call('KV/Put', put, PutResponse, deadlineMs)),
-      );
+      Promise.all(Array.from({ length: PUTS_AT_ONCE }, () => touch(connection, key, deadlineMs)));
     try {
       for (let left = entries; left > 0; left -= PUTS_AT_ONCE) await this.#endpoints.use(putSome);
     } catch {
@@ -101,6 +101,25 @@ function contentsOf(key: string, stored: string): TypeOf<typeof contents> {
     throw new UnfitWitnessError(
       `the key ${key} holds other data. Delete it, or choose another --witness-key`,
     );
+  }
+}
+
+/** Writes a key that exists, and keeps its value. */
+async function touch(connection: Connection, key: string, deadlineMs: number): Promise<void> {
+  const request = PutRequest.fromPartial({ key: Buffer.from(key), ignore_value: true });
+  await noteWrite(
+    connection,
+    connection.call('KV/Put', PutRequest.encode(request).finish(), PutResponse, deadlineMs),
+  );
+}
+
+async function noteWrite(connection: Connection, write: Promise<unknown>): Promise<void> {
+  try {
+    await write;
+    writers.add(connection);
+  } catch (error) {
+    writers.delete(connection);
+    throw error;
   }
 }
 
@@ -124,7 +143,10 @@ async function replace(
     compare: [{ key, result: Compare_CompareResult.EQUAL, ...expected }],
     success: [{ request: { $case: 'request_put', value: { key, value: Buffer.from(after) } } }],
   });
-  await connection.call('KV/Txn', TxnRequest.encode(request).finish(), TxnResponse, deadlineMs);
+  await noteWrite(
+    connection,
+    connection.call('KV/Txn', TxnRequest.encode(request).finish(), TxnResponse, deadlineMs),
+  );
 }
 
 /** Connects with the first call. */

@@ -188,6 +188,24 @@ await step('rotated files are used, and a wrong password, key or value is named'
   await assert.rejects(key.read(), { message: /^[\d.:]+ connect ECONNREFUSED [\d.:]+$/ });
 });
 
+for (const launcher of [etcdLauncher(), edgestoreLauncher()])
+  await step(`a reading fails if ${launcher.kind} would refuse a swap`, async () => {
+    await using server = await StoreServer.start(launcher, {
+      isSecured: true,
+      flags: ['--quota-backend-bytes=1000000'],
+    });
+    await write(await server.open(), 'both');
+    await server.etcdctl('role', 'grant-permission', 'shop', 'read', KEY);
+    const key = await server.open();
+    await assert.rejects(key.read(), /permission denied/);
+    await server.etcdctl('role', 'grant-permission', 'shop', 'readwrite', KEY);
+    await expectReading(key, 'both', true);
+    await assert.rejects(async () => {
+      for (let i = 0; i < 100; i++) await server.etcdctl('put', `large${i}`, 'x'.repeat(120_000));
+    }, /space exceeded/);
+    await assert.rejects(key.read(), /NOSPACE|space exceeded/);
+  });
+
 await step('a store that merges is refused by name', async () => {
   for (const [memberFlags, reason] of [
     [() => [], /merges writes, because its replicas are in no group/],
