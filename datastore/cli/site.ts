@@ -1,4 +1,4 @@
-/** `edgestore site`: sets up a cell on this machine, and lets other machines join. */
+/** `edgestore site`: sets up a replica and a control plane on this machine, and lets other machines join. */
 import { randomBytes } from 'node:crypto';
 import { hostname, networkInterfaces } from 'node:os';
 import { resolve } from 'node:path';
@@ -11,6 +11,7 @@ import { EDGESTORE_VERSION } from '../config/version.ts';
 import { helpFlag, helpOf, subcommandOf, usage } from './flags.ts';
 import { failover } from './site/failover.ts';
 import { fleetAccess, joinFleet, type FleetAccess } from './site/fleet.ts';
+import { CHANGEABLE_GROUP_FLAGS, groupFlags, withGroupFlags, withWitnessFiles } from './site/group.ts';
 import { EditedFilesError, SiteInstallation } from './site/installation.ts';
 import { acceptInvitation, openInvitation, parseLine, previewInvitation } from './site/invitation.ts';
 import { hasK3sOnSqlite, takeOverK3s } from './site/k3s-takeover.ts';
@@ -40,11 +41,11 @@ const defaults = {
 } as const;
 
 const flags = {
-  name: { type: 'string', value: 'NAME', help: 'Name of this site. Default: the host name.' },
+  name: { type: 'string', value: 'NAME', help: 'Name of this machine. Default: the host name.' },
   address: {
     type: 'string',
     value: 'IP',
-    help: 'Where the other sites reach this machine. Default: its only IPv4 address.',
+    help: 'Where the other machines reach this machine. Default: its only IPv4 address.',
   },
   'skip-address-check': {
     type: 'boolean',
@@ -63,8 +64,9 @@ const flags = {
   'max-sites': {
     type: 'string',
     value: 'N',
-    help: `Number of sites that share Service addresses and node ports. Default: ${defaults.maxSites}.`,
+    help: `Number of cells that share Service addresses and node ports. Default: ${defaults.maxSites}.`,
   },
+  ...groupFlags,
   alone: { type: 'boolean', help: 'Do not invite another machine.' },
   image: {
     type: 'string',
@@ -94,14 +96,14 @@ const flags = {
   statefulsets: {
     type: 'string',
     value: 'on|off',
-    help: 'Whether the StatefulSet controller runs here. It must run at exactly one site.',
+    help: 'Whether the StatefulSet controller runs here. It must run at exactly one cell.',
   },
   'toleration-seconds': {
     type: 'string',
     value: 'N',
     help: `
       How long new pods stay on an unreachable node before they are replaced. Sites that join get the same.
-      Default: ${TOLERATION_SECONDS}, a day.`,
+      Default: ${TOLERATION_SECONDS}, a day, for cells, and Kubernetes' own 300 in a group.`,
   },
   'new-keys': {
     type: 'boolean',
@@ -121,15 +123,15 @@ export const siteUsage = usage(
   'edgestore site COMMAND [flags]',
   [
     `
-      Sets up a cell on this machine: a replica, and a Kubernetes control plane that uses it. Run it as
-      root.`,
+      Sets up a replica on this machine, and a Kubernetes control plane that uses it. Each machine is a cell,
+      or with "init --group" a member of one quorum group. Run it as root.`,
     `
       All commands can be run again. They never replace a file that someone else has written or edited.`,
   ],
   flags,
   {
     init: {
-      summary: 'Set up the first site of a cluster, and invite the second.',
+      summary: 'Set up the first machine of a cluster, and invite the second.',
       description: [
         `
           With --layout k3s on a K3s server that uses SQLite, it prints a plan, copies the data of the stopped
@@ -140,6 +142,8 @@ export const siteUsage = usage(
         ...VERSIONS,
         ...FLEET,
         ...INSTALL,
+        'group',
+        ...CHANGEABLE_GROUP_FLAGS,
         'layout',
         'service-range',
         'max-sites',
@@ -154,7 +158,7 @@ export const siteUsage = usage(
     },
     join: {
       words: 'TOKEN',
-      summary: 'Set up another site. With "-", the join token is read from standard input.',
+      summary: 'Set up another machine. With "-", the join token is read from standard input.',
       flags: [...MACHINE, ...INSTALL],
     },
     status: {
@@ -163,15 +167,23 @@ export const siteUsage = usage(
     },
     apply: {
       summary: 'Write the files again, after an upgrade or with other flags.',
-      flags: [...VERSIONS, ...FLEET, ...INSTALL, 'statefulsets', 'toleration-seconds', 'new-keys'],
+      flags: [
+        ...VERSIONS,
+        ...FLEET,
+        ...INSTALL,
+        ...CHANGEABLE_GROUP_FLAGS,
+        'statefulsets',
+        'toleration-seconds',
+        'new-keys',
+      ],
     },
     failover: {
       words: 'NODE,…',
       summary: 'Move all pods off nodes whose machines are off, also those of StatefulSets.',
       description: [
         `
-          It marks the nodes as out of service, and starts the StatefulSet controller here unless a connected
-          site runs it. If the machines still run, so do their pods, and these then run twice.`,
+          It marks the nodes as out of service. A cell also starts the StatefulSet controller unless a connected
+          cell runs it. If the machines still run, so do their pods, and these then run twice.`,
       ],
       flags: ['root'],
     },
@@ -191,6 +203,7 @@ const fields = {
   name: 'name',
   address: 'address',
   layout: 'layout',
+  group: 'group',
   'service-range': 'serviceRange',
   'max-sites': 'maxSites',
   image: 'image',
@@ -214,6 +227,9 @@ function withToleration(settings: SiteSettings, { 'toleration-seconds': given }:
   return { ...settings, tolerationSeconds: Number(given) };
 }
 
+const withChangeableFlags = (settings: SiteSettings, values: SiteFlags): SiteSettings =>
+  withGroupFlags(withToleration(withReplicaFlags(settings, values), values), values);
+
 function withFlags(settings: SiteSettings, values: SiteFlags): SiteSettings {
   if (
     settings.layout !== 'static-pods' &&
@@ -228,8 +244,10 @@ function withFlags(settings: SiteSettings, values: SiteFlags): SiteSettings {
     throw new ConfigError('--service-range and --statefulsets are not for the layout k3s');
   if (![undefined, 'on', 'off'].includes(values.statefulsets))
     throw new ConfigError(`--statefulsets must be on or off, not ${values.statefulsets}`);
+  if (settings.group !== undefined && (values['max-sites'] ?? values.statefulsets) !== undefined)
+    throw new ConfigError('--max-sites and --statefulsets are for cells, and not for a group');
   return checkSettings({
-    ...withToleration(withReplicaFlags(settings, values), values),
+    ...withChangeableFlags(settings, values),
     ...Object.fromEntries(settingFlags.map((flag) => [fields[flag], values[flag] ?? settings[fields[flag]]])),
     maxSites: Number(values['max-sites'] ?? settings.maxSites),
     statefulSets: values.statefulsets === undefined ? settings.statefulSets : values.statefulsets === 'on',
@@ -265,10 +283,13 @@ function resume(installation: SiteInstallation, values: SiteFlags): Promise<void
   const changed = settingFlags.find(
     (flag) => ![undefined, String(saved[fields[flag]])].includes(values[flag]),
   );
+  if (changed === 'group' && saved.group === undefined)
+    throw new ConfigError('this machine is a cell already, and a cell cannot become a group');
   if (changed !== undefined)
     throw new ConfigError(`this machine is a site already, with --${changed} ${saved[fields[changed]]}`);
   installation.print(`This machine is the site ${saved.name} already.`);
-  return install(installation, withToleration(withReplicaFlags(saved, values), values), installation.keys());
+  const settings = checkSettings(withChangeableFlags(saved, values));
+  return install(installation, settings, withWitnessFiles(installation.keys(), settings, values));
 }
 
 function install(installation: SiteInstallation, settings: SiteSettings, keys: ClusterKeys): Promise<void> {
@@ -285,11 +306,14 @@ function install(installation: SiteInstallation, settings: SiteSettings, keys: C
 async function linkToHub(installation: SiteInstallation, fleet: FleetAccess | null): Promise<void> {
   if (fleet === null) return;
   const { root, dryRun, print } = installation;
-  const as = isEnrolmentToken(fleet.token) ? 'under the name of this machine' : `as ${fleet.token.site}`;
+  const as = isEnrolmentToken(fleet.token)
+    ? 'under the name of this machine or its group'
+    : `as ${fleet.token.site}`;
   if (dryRun) return print(`A real run then joins the fleet of ${fleet.url} ${as}.`);
   print(`Waiting for the replica, to join the fleet of ${fleet.url}.`);
   await awaitMembers(root);
-  print(await joinFleet(root, fleet, installation.settings().name));
+  const { group, name } = installation.settings();
+  print(await joinFleet(root, fleet, group ?? name));
 }
 
 async function init(
@@ -303,12 +327,14 @@ async function init(
     : installation.settings().isTakingOver === true;
   if (!isNew) await resume(installation, values);
   else {
-    const first = { cluster: randomBytes(4).toString('hex'), slot: 0, statefulSets: true, peers: [] };
+    const { group } = values;
+    const kind = group === undefined ? { statefulSets: true } : { statefulSets: false, group };
+    const first = { cluster: randomBytes(4).toString('hex'), slot: 0, ...kind, peers: [] };
     const settings = withFlags(
       { ...thisMachine(values), ...defaults, ...first, ...(isTakingOver && { isTakingOver }) },
       values,
     );
-    const keys = await createClusterKeys(Date.now());
+    const keys = withWitnessFiles(await createClusterKeys(Date.now()), settings, values);
     await installation.preflight(settings, keys);
     await install(installation, settings, keys);
   }
@@ -340,6 +366,21 @@ async function join(installation: SiteInstallation, line: string, values: SiteFl
   const welcome = await acceptInvitation(line, machine);
   await installation.install(withReplicaFlags(welcome.site, values), welcome.keys);
   installation.print('"edgestore site status" shows when the site is ready.');
+  const { group, witness, peers } = welcome.site;
+  if (group !== undefined && witness === undefined && peers.length === 1)
+    installation.print(
+      'Without a witness, two machines need each other. Add a third: "edgestore site invite".',
+    );
+}
+
+async function apply(installation: SiteInstallation, values: SiteFlags): Promise<void> {
+  const settings = withFlags(installation.settings(), values);
+  // The files of the witness stay, because only its owner can replace them.
+  const keys =
+    values['new-keys'] === true
+      ? { ...(settings.witness && installation.keys()), ...(await createClusterKeys(Date.now())) }
+      : installation.keys();
+  await installation.install(settings, withWitnessFiles(keys, settings, values));
 }
 
 async function awaitMembers(root: string, waitMs = REPLICA_START_MS): Promise<ReturnType<typeof membersOf>> {
@@ -411,10 +452,7 @@ export async function site(args: readonly string[], print: (text: string) => voi
   else if (command === 'failover') await failover(installation, line);
   else if (command === 'renew') await installation.renew(Date.now());
   else {
-    await installation.install(
-      withFlags(installation.settings(), values),
-      values['new-keys'] === true ? await createClusterKeys(Date.now()) : installation.keys(),
-    );
+    await apply(installation, values);
     await linkToHub(installation, fleet);
   }
   return 0;

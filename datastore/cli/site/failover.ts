@@ -78,11 +78,16 @@ export async function failover(installation: SiteInstallation, nodes: string): P
   const site = installation.settings();
   const request = localApiserver(installation);
   await markOutOfService(request, names);
-  // Only the site that has created such a pod may bind it (heal/identities.ts), so it must be created again.
-  for (const { metadata } of (await request<{ items: KubeObject[] }>('GET', UNBOUND_PODS)).items)
-    await request('DELETE', `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`);
+  const isCell = site.group === undefined;
+  // Only the cell that has created such a pod may bind it (heal/identities.ts), so it must be created again.
+  if (isCell)
+    for (const { metadata } of (await request<{ items: KubeObject[] }>('GET', UNBOUND_PODS)).items)
+      await request('DELETE', `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`);
   const takesOver =
-    site.layout !== 'k3s' && !site.statefulSets && (await statefulSetSites(root, site)).length === 0;
+    isCell &&
+    site.layout !== 'k3s' &&
+    !site.statefulSets &&
+    (await statefulSetSites(root, site)).length === 0;
   if (takesOver) await installation.install({ ...site, statefulSets: true }, installation.keys());
   print(`Out of service: ${names.join(', ')}. Their pods now start on other nodes.`);
   if (takesOver)

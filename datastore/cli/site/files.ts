@@ -14,6 +14,8 @@ export interface SiteFile {
   readonly text: string | null;
   /** Only the owner may read it. */
   readonly secret?: boolean;
+  /** Its format has no comments, so it gets no checksum, and an edit is not kept. */
+  readonly bare?: boolean;
 }
 
 export interface FileChange extends SiteFile {
@@ -41,17 +43,23 @@ export function changesOf(root: string, files: readonly SiteFile[]): FileChange[
   return files.flatMap((file): FileChange[] => {
     const present = readIfPresent(join(root, file.path));
     if (present === null) return file.text === null ? [] : [{ ...file, action: 'create' }];
+    const action = file.text === null ? 'remove' : 'update';
+    if (file.bare === true) return present === file.text ? [] : [{ ...file, action }];
     // Also if it was edited: there is nothing new to write.
     if (file.text !== null && present.startsWith(headerOf(file.text))) return [];
     if (!present.startsWith(headerOf(bodyOf(present)))) return [{ ...file, action: 'conflict' }];
-    return [{ ...file, action: file.text === null ? 'remove' : 'update' }];
+    return [{ ...file, action }];
   });
 }
 
-export async function applyChange(root: string, { path, text, secret, action }: FileChange): Promise<void> {
+export async function applyChange(
+  root: string,
+  { path, text, secret, bare, action }: FileChange,
+): Promise<void> {
   if (action === 'conflict') return;
   const target = join(root, path);
-  if (text !== null) return replaceFile(target, headerOf(text) + text, secret === true ? 0o600 : 0o644);
+  if (text !== null)
+    return replaceFile(target, bare === true ? text : headerOf(text) + text, secret === true ? 0o600 : 0o644);
   await rm(target);
   await nodeDisk.syncDir(dirname(target));
 }

@@ -51,6 +51,9 @@ export async function openInvitation(
       address: query.get('address') ?? '',
     });
     if (!isOpen) throw new ConfigError('the join token has been used, or has expired');
+    // Earlier releases would ignore the group, and set up a cell.
+    if (site.group !== undefined && !query.has('groups'))
+      throw new ConfigError('this site is a group. The new machine needs EdgeStore 0.9.0 or later');
     if (method !== 'POST') return { site };
     isOpen = false;
     clearTimeout(timer);
@@ -124,7 +127,7 @@ async function ask(
     // There is no certificate: only a server that knows the key can complete the handshake.
     checkServerIdentity: () => undefined,
   };
-  const url = `https://${host}/?${new URLSearchParams({ name, address })}`;
+  const url = `https://${host}/?${new URLSearchParams({ name, address, groups: 'yes' })}`;
   const body = (await new Promise<IncomingMessage>((resolve, reject) =>
     request(url, options, resolve).on('error', reject).end(),
   )

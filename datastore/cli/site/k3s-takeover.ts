@@ -65,13 +65,15 @@ export function hasK3sOnSqlite(root: string): boolean {
   return existsSync(join(root, K3S_STATE_DB));
 }
 
+const changesOfCell = (site: SiteSettings): string => `, and:
+     - gives new Services node ports from ${rangesOf(site).nodePorts}; existing ones keep theirs,
+     - lets new pods stay on an unreachable node for ${site.tolerationSeconds ?? TOLERATION_SECONDS} s,
+     - connects to port 10250 of the nodes directly, and not through its tunnels.`;
+
 const planOf = (site: SiteSettings): string => `This machine has a K3s server on SQLite. The takeover will:
   1. Check ${K3S_STATE_DB}, which stays as it is.
   2. Start a replica, copy all keys into it, and compare them.
-  3. Only then write ${K3S_CONFIG}. From its next start on, K3s uses the replica, and:
-     - gives new Services node ports from ${rangesOf(site).nodePorts}; existing ones keep theirs,
-     - lets new pods stay on an unreachable node for ${site.tolerationSeconds ?? TOLERATION_SECONDS} s,
-     - connects to port 10250 of the nodes directly, and not through its tunnels.
+  3. Only then write ${K3S_CONFIG}. From its next start on, K3s uses the replica${site.group === undefined ? changesOfCell(site) : '.'}
 The way back is in ${GUIDE}.`;
 
 /**

@@ -1,5 +1,6 @@
 /** The keys that all sites share, and the certificates that each site issues to itself (decision 51). */
 import { X509Certificate, createPublicKey, generateKeyPairSync } from 'node:crypto';
+import { isIPv4 } from 'node:net';
 import { join } from 'node:path';
 import { ConfigError } from '../../config/errors.ts';
 import {
@@ -10,12 +11,14 @@ import {
   type Validity,
 } from '../../host/certificates.ts';
 import { readIfPresent, type SiteFile } from './files.ts';
-import { rangesOf, slotsOf, type SiteSettings } from './settings.ts';
+import { WITNESS_FILES, rangesOf, slotsOf, type SiteSettings, type WitnessFile } from './settings.ts';
 
 export interface ClusterKeys {
   readonly store: KeyPair;
   readonly kubernetes: KeyPair;
   readonly serviceAccountKey: string;
+  /** The contents of the files with which a group reaches its witness. */
+  readonly witness?: Readonly<Partial<Record<WitnessFile, string>>>;
 }
 
 export const STORE_PKI = '/etc/edgestore/pki';
@@ -26,6 +29,8 @@ export const FLEET_FILES = {
   pem: `${STORE_PKI}/fleet.pem`,
   ca: `${STORE_PKI}/kubernetes-ca.crt`,
 };
+
+export const witnessPath = (flag: WitnessFile): string => `${STORE_PKI}/${flag}`;
 
 export const DAY_MS = 86_400_000;
 const CA_DAYS = 36_500;
@@ -65,7 +70,10 @@ export function certificatesOf(site: SiteSettings): SiteCertificate[] {
   const service = [
     ...['', '.default', '.default.svc', '.default.svc.cluster.local'].map((end) => `kubernetes${end}`),
     // The Service gets its address from the apiserver that starts first.
-    ...slotsOf(site).map((slot) => rangesOf({ ...site, slot }).firstService),
+    ...(site.group === undefined ? slotsOf(site) : [0]).map(
+      (slot) => rangesOf({ ...site, slot }).firstService,
+    ),
+    ...(site.sharedAddress === undefined ? [] : [site.sharedAddress]),
   ];
   const subjects = {
     apiserver: { name: 'kube-apiserver', hosts: [...hosts, ...service] },
@@ -123,13 +131,16 @@ export async function keyFiles(
     );
     if (site.isInFleet === true) files.push({ path: FLEET_FILES.ca, text: keys.kubernetes.certPem });
   }
+  if (site.group !== undefined)
+    for (const flag of WITNESS_FILES)
+      files.push({ path: witnessPath(flag), text: keys.witness?.[flag] ?? null, secret: true, bare: true });
   for (const { path, ca, ...subject } of certificatesOf(site)) {
     const present = readCertificate(join(root, path));
     const isCurrent =
       present !== null &&
       present.verify(createPublicKey(keys[ca].certPem)) &&
       present.subject.endsWith(`CN=${subject.name}`) &&
-      (subject.hosts.length === 0 || present.checkIP(site.address) !== undefined) &&
+      subject.hosts.every((host) => (isIPv4(host) ? present.checkIP(host) : present.checkHost(host))) &&
       Date.parse(present.validTo) - nowMs > RENEW_DAYS_LEFT * DAY_MS;
     if (isCurrent) continue;
     const { certPem, keyPem } = await createCertificate(keys[ca], subject, validity(nowMs, CERTIFICATE_DAYS));

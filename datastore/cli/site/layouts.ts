@@ -142,18 +142,27 @@ function replicaPod(site: SiteSettings): object {
 }
 
 /** Without a range of Service addresses: K3s derives the address of its DNS from it, for all servers. */
+const k3sOfCell = (site: SiteSettings): object => ({
+  'service-node-port-range': rangesOf(site).nodePorts,
+  // Its tunnels lead from an agent only to the server of its own site.
+  'egress-selector-mode': 'disabled',
+  'tls-san+': [site.address],
+  'kube-apiserver-arg+': tolerationArgs(site),
+  'kube-controller-manager-arg+': [EVICTION_ARG],
+});
+
+const k3sOfGroup = (site: SiteSettings): object => ({
+  'tls-san+': [site.address, ...(site.sharedAddress === undefined ? [] : [site.sharedAddress])],
+  ...(site.tolerationSeconds !== undefined && { 'kube-apiserver-arg+': tolerationArgs(site) }),
+});
+
 export const k3sConfig = (site: SiteSettings): SiteFile =>
   yaml(K3S_CONFIG, {
     'datastore-endpoint': CLIENT_URL,
     'datastore-cafile': `${STORE_PKI}/ca.crt`,
     'datastore-certfile': `${STORE_PKI}/client.pem`,
     'datastore-keyfile': `${STORE_PKI}/client.pem`,
-    'service-node-port-range': rangesOf(site).nodePorts,
-    // Its tunnels lead from an agent only to the server of its own site.
-    'egress-selector-mode': 'disabled',
-    'tls-san+': [site.address],
-    'kube-apiserver-arg+': tolerationArgs(site),
-    'kube-controller-manager-arg+': [EVICTION_ARG],
+    ...(site.group === undefined ? k3sOfCell(site) : k3sOfGroup(site)),
   });
 
 const layouts: Record<SiteSettings['layout'], (site: SiteSettings) => SiteFile[]> = {

@@ -1,8 +1,8 @@
-/** The flags of the programs of a cell. docs/guides/cells.md gives the reasons. */
+/** The flags of the programs of a machine. docs/guides/cells.md gives the reasons for those of cells. */
 import { ConfigError } from '../../config/errors.ts';
 import { settingsFrom } from '../../config/settings.ts';
 import { fromFlags } from '../../config/sources.ts';
-import { FLEET_FILES, KUBERNETES_PKI, STORE_PKI } from './keys.ts';
+import { FLEET_FILES, KUBERNETES_PKI, STORE_PKI, witnessPath } from './keys.ts';
 import { PORTS, TOLERATION_SECONDS, rangesOf, type SiteMember, type SiteSettings } from './settings.ts';
 
 export const DATA_DIR = '/var/lib/edgestore';
@@ -18,8 +18,11 @@ export const LOCAL_KEYS = [
   'ranges/',
 ].map((key) => `/registry/${key}`);
 
-export const tolerationArgs = ({ tolerationSeconds = TOLERATION_SECONDS }: SiteSettings): string[] =>
-  ['unreachable', 'not-ready'].map((taint) => `default-${taint}-toleration-seconds=${tolerationSeconds}`);
+export function tolerationArgs({ group, tolerationSeconds }: SiteSettings): string[] {
+  if (group !== undefined && tolerationSeconds === undefined) return [];
+  const seconds = tolerationSeconds ?? TOLERATION_SECONDS;
+  return ['unreachable', 'not-ready'].map((taint) => `default-${taint}-toleration-seconds=${seconds}`);
+}
 
 /**
  * By default Kubernetes stops evicting when 55 % of the nodes are unreachable, as they are for most sites in a
@@ -37,6 +40,7 @@ export function replicaFlags(site: SiteSettings): string[] {
     ...fromFlags(own).values.keys(),
     // With this flag, the client port would not answer `site status`.
     'listen-client-http-urls',
+    ...(site.group === undefined ? [] : ['witness']),
     'config-file',
     'help',
     'version',
@@ -55,15 +59,26 @@ export function replicaFlags(site: SiteSettings): string[] {
   return [...own, ...further];
 }
 
+function witnessFlags({ witness }: SiteSettings): string[] {
+  if (witness === undefined) return [];
+  const { store, key, user, files } = witness;
+  return [
+    `--witness=${store}`,
+    ...(key === '' ? [] : [`--witness-key=${key}`]),
+    ...(user === '' ? [] : [`--witness-user=${user}`]),
+    ...files.map((flag) => `--${flag}=${witnessPath(flag)}`),
+  ];
+}
+
 function ownFlags(site: SiteSettings): string[] {
   const peerUrl = ({ address }: SiteMember): string => `https://${address}:${PORTS.peer}`;
   return [
     `--name=${site.name}`,
     `--slot=${site.slot}`,
     `--data-dir=${DATA_DIR}`,
-    '--strided-revisions',
-    '--recover-from-peers',
-    `--local-keys=${LOCAL_KEYS.join(',')}`,
+    ...(site.group === undefined
+      ? ['--strided-revisions', '--recover-from-peers', `--local-keys=${LOCAL_KEYS.join(',')}`]
+      : ['--recover-from-peers', `--group=${site.group}`, '--without-quorum=stop', ...witnessFlags(site)]),
     `--listen-client-urls=${CLIENT_URL}`,
     `--advertise-client-urls=${CLIENT_URL}`,
     // A machine that starts without a link may not have its address.
@@ -107,6 +122,7 @@ function controller(user: string, flags: readonly string[]): CellProgram {
 
 export function controlPlane(site: SiteSettings): CellProgram[] {
   const { services, nodePorts } = rangesOf(site);
+  const isCell = site.group === undefined;
   return [
     {
       name: 'kube-apiserver',
@@ -130,15 +146,14 @@ export function controlPlane(site: SiteSettings): CellProgram[] {
         `--service-account-key-file=${KUBERNETES_PKI}/sa.pub`,
         `--service-account-signing-key-file=${KUBERNETES_PKI}/sa.key`,
         '--service-account-issuer=https://kubernetes.default.svc',
-        `--service-cluster-ip-range=${services}`,
-        `--service-node-port-range=${nodePorts}`,
+        `--service-cluster-ip-range=${isCell ? services : site.serviceRange}`,
+        ...(isCell ? [`--service-node-port-range=${nodePorts}`] : []),
         ...tolerationArgs(site).map((flag) => `--${flag}`),
       ],
     },
     controller('controller-manager', [
       ...serving('health'),
-      '--controllers=*,-statefulset-controller',
-      `--${EVICTION_ARG}`,
+      ...(isCell ? ['--controllers=*,-statefulset-controller', `--${EVICTION_ARG}`] : []),
       '--use-service-account-credentials',
       `--service-account-private-key-file=${KUBERNETES_PKI}/sa.key`,
       `--root-ca-file=${KUBERNETES_PKI}/ca.crt`,

@@ -14,6 +14,27 @@ export interface SiteMember {
   readonly slot: number;
 }
 
+/** The value of `--witness` that stands for the hub of the fleet. */
+export const HUB = 'hub';
+/** The flags that name files. Their contents are kept with the keys of the cluster. */
+export const WITNESS_FILES = [
+  'witness-cacert',
+  'witness-cert',
+  'witness-cert-key',
+  'witness-password-file',
+] as const;
+export type WitnessFile = (typeof WITNESS_FILES)[number];
+
+export interface SiteWitness {
+  /** Client URLs, separated by commas, or `HUB`. */
+  readonly store: string;
+  /** Empty at a hub, which chooses the key. */
+  readonly key: string;
+  /** Empty if there is none. */
+  readonly user: string;
+  readonly files: readonly WitnessFile[];
+}
+
 export interface SiteSettings extends SiteMember {
   /** The token of the cluster. It is not a secret. */
   readonly cluster: string;
@@ -23,6 +44,12 @@ export interface SiteSettings extends SiteMember {
   readonly maxSites: number;
   readonly image: string;
   readonly kubernetesVersion: string;
+  /** The name of the quorum group of all machines. Without it, each machine is a cell. */
+  readonly group?: string;
+  readonly witness?: SiteWitness;
+  /** What stands in front of the apiservers of a group. */
+  readonly sharedAddress?: string;
+  /** Whether this cell runs the StatefulSet controller as a program of its own. */
   readonly statefulSets: boolean;
   /** How long pods stay on an unreachable node, unless they say otherwise. */
   readonly tolerationSeconds?: number;
@@ -36,7 +63,7 @@ export interface SiteSettings extends SiteMember {
   readonly peers: readonly SiteMember[];
 }
 
-/** A day, so that most partitions start no second copy of a pod. */
+/** For cells: a day, so that most partitions start no second copy of a pod. */
 export const TOLERATION_SECONDS = 86_400;
 
 export const PORTS = {
@@ -71,11 +98,34 @@ export function checkMachine({ name, address }: Omit<SiteMember, 'slot'>): void 
   );
 }
 
+function checkGroup({ group, witness, sharedAddress }: SiteSettings): void {
+  if (group !== undefined)
+    check(isSiteName(group), '--group', 'up to 50 lower-case letters, digits and dashes', group);
+  if (sharedAddress !== undefined)
+    check(
+      isIPv4(sharedAddress) || matches(/^([a-z0-9][a-z0-9-]*\.)*[a-z][a-z0-9-]*$/, sharedAddress),
+      '--shared-address',
+      'a lower-case DNS name or an IPv4 address, without a port',
+      sharedAddress,
+    );
+  if (witness === undefined) return;
+  const { store, key, user, files } = witness;
+  for (const [flag, value] of Object.entries({ witness: store, 'witness-key': key, 'witness-user': user }))
+    check(matches(/^[\w.,:/=@+-]*$/, value), `--${flag}`, 'letters, digits and _.,:/=@+- only', value);
+  check(
+    Array.isArray(files) && files.every((file: WitnessFile) => WITNESS_FILES.includes(file)),
+    'the files of the witness',
+    `some of ${WITNESS_FILES.join(', ')}`,
+    files,
+  );
+}
+
 /** The values may come from another machine, and become part of commands that root runs. */
 export function checkSettings(site: SiteSettings): SiteSettings {
   const { cluster, layout, maxSites, image, kubernetesVersion, serviceRange, slot, peers } = site;
   check(Array.isArray(peers), 'peers', 'a list', peers);
   [site, ...peers].forEach(checkMachine);
+  checkGroup(site);
   check(matches(/^[0-9a-f]+$/, cluster), 'cluster', 'hexadecimal', cluster);
   check(LAYOUTS.includes(layout), '--layout', `one of ${LAYOUTS.join(', ')}`, layout);
   check([2, 4, 8, 16, 32, 64].includes(maxSites), '--max-sites', 'a power of two from 2 to 64', maxSites);
@@ -153,12 +203,21 @@ export function settingsOfGuest(
       `${replaced.name} at ${replaced.address} is a member already. Use another name and address. ` +
         'To replace that machine, turn it off, and use both its name and its address',
     );
+  if (replaced === undefined && inviter.witness !== undefined && members.length >= 2)
+    throw new ConfigError(
+      'a group with a witness has two machines. To replace one, turn it off, and use its name and its ' +
+        'address. To add a third, first remove the witness: see docs/operations/sites.md#groups',
+    );
   const free = slotsOf(inviter).filter((slot) => !members.some((member) => member.slot === slot));
   // A machine that was invited earlier may not have started yet.
   const promised = inviter.peers.filter((peer) => peer.name !== name).map(({ slot }) => slot);
   const slot = replaced?.slot ?? free.find((one) => !promised.includes(one)) ?? free[0];
   if (slot === undefined)
-    throw new ConfigError(`all ${inviter.maxSites} address ranges are in use (--max-sites). Remove a member`);
+    throw new ConfigError(
+      inviter.group === undefined
+        ? `all ${inviter.maxSites} address ranges are in use (--max-sites). Remove a member`
+        : `a site has at most ${inviter.maxSites} machines. Remove a member`,
+    );
   // Members that were added by hand may have any name and URL. The guest learns of them when it joins.
   const peers = members
     .filter((member) => member !== replaced && isSiteName(member.name) && isSiteAddress(member.address))

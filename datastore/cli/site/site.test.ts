@@ -612,3 +612,106 @@ test('a site of a fleet gives its replica a kubeconfig that needs nothing of /et
   const [ca, own] = paths.map((path) => readCertificate(join(a.root, path)));
   expect([own.verify(ca.publicKey), ca.subject]).toEqual([true, 'CN=kubernetes-ca']);
 });
+
+describe('a group', () => {
+  const GROUP = '--group=shop';
+  const WITNESS = '--witness=https://192.0.2.9:2379';
+  const PASSWORD = 'etc/edgestore/pki/witness-password-file';
+  const passwordFile = join(folder, 'password');
+  writeFileSync(passwordFile, '#s3cret $HOME\n');
+  const WITH_USER = [GROUP, WITNESS, '--witness-user=shop', `--witness-password-file=${passwordFile}`];
+  const textOf = (machine: TestMachine): string => Object.values(machine.files()).join('\n');
+
+  test.each(LAYOUTS)('%s: has none of the settings of cells', async (layout) => {
+    const text = textOf(await unchangedMachine(...WITH_USER, `--layout=${layout}`));
+    expect(text).toContain('--without-quorum=stop');
+    expect(text).toContain(`--witness-password-file=/${PASSWORD}`);
+    expect(text).not.toMatch(/local-keys|strided|toleration|statefulset-c|unhealthy-zone|port-range|egress-|\.0\/19/);
+  });
+
+  test('the second machine gets the witness and its password', async () => {
+    const [a, b] = [await TestMachine.first(...WITH_USER), new TestMachine()];
+    const { line } = await a.invite();
+    expect(await b.run('join', line, ...AS_B, '--dry-run')).not.toContain('s3cret');
+    await b.run('join', line, ...AS_B);
+    const ofWitness = (machine: TestMachine): string[] => replicaFlags(machine.settings()).filter((flag) => flag.startsWith('--witness'));
+    expect(ofWitness(b)).toEqual(ofWitness(a));
+    expect(ofWitness(b)).toContain(`--witness-key=/edgestore/witness/shop/${a.settings().cluster}`);
+    expect(b.files()[PASSWORD]).toBe('#s3cret $HOME\n');
+    expect(statSync(b.path(PASSWORD)).mode & 0o777).toBe(0o600);
+    expect(textOf(b)).toContain('--service-cluster-ip-range=10.96.0.0/16');
+  });
+
+  test('keeps the password through new keys, until it is changed or the witness is removed', async () => {
+    const a = await TestMachine.first(...WITH_USER);
+    await a.run('apply', '--new-keys');
+    expect(a.files()[PASSWORD]).toContain('s3cret');
+    a.write('other', 'changed');
+    expect(await a.run('apply', `--witness-password-file=${a.path('other')}`, '--dry-run')).not.toContain('  changed');
+    await a.run('apply', `--witness-password-file=${a.path('other')}`);
+    expect(a.files()[PASSWORD]).toBe('changed');
+    await a.run('apply', '--witness=');
+    expect(a.files()[PASSWORD]).toBeUndefined();
+    expect(textOf(a)).not.toContain('--witness');
+  });
+
+  test('the apiserver gets a certificate for a shared address, also later', async () => {
+    const a = await TestMachine.first(...WITH_USER);
+    for (const address of ['api.shop.example', '192.0.2.100']) {
+      await a.run('apply', `--shared-address=${address}`);
+      expect(readCertificate(a.path('etc/kubernetes/pki/apiserver.pem')).subjectAltName).toContain(address);
+      expect(await a.run('renew')).toBe('All files are up to date.');
+    }
+    const k3s = await TestMachine.first(...WITH_USER, '--layout=k3s');
+    await k3s.run('apply', '--shared-address=api.shop.example');
+    expect(load(k3s.files()['etc/rancher/k3s/config.yaml.d/50-edgestore.yaml'])['tls-san+']).toContain('api.shop.example');
+  });
+
+  test.each([
+    [[WITNESS], 'init --group NAME'],
+    [['--shared-address=x'], 'init --group NAME'],
+    [['--group=a b'], '--group must be'],
+    [[GROUP, '--max-sites=2'], 'are for cells'],
+    [[GROUP, '--shared-address=x:6443'], 'without a port'],
+    [[GROUP, '--witness=hub'], 'needs --fleet-hub'],
+    [[GROUP, '--witness=nowhere'], 'URLs like'],
+    [[GROUP, '--witness-user=shop'], 'needs --witness'],
+    [[GROUP, WITNESS, '--witness-key=/a\nb'], '--witness-key must be'],
+    [[GROUP, WITNESS, '--witness-user=shop'], 'must be given together'],
+    [[GROUP, WITNESS, `--witness-cacert=${join(folder, 'none')}`], 'is missing or empty'],
+    [[GROUP, WITNESS, `--witness-cacert=${passwordFile}`], 'not a PEM file'],
+  ])('refuses bad flags before it writes anything (%#)', async (flags, message) => {
+    const a = new TestMachine();
+    await expect(a.run(...INIT, ...flags)).rejects.toThrow(message);
+    expect(a.files()).toEqual({});
+  });
+
+  test('cannot be made of a cell', async () => {
+    await expect((await unchangedMachine()).run(...INIT, GROUP)).rejects.toThrow('is a cell already');
+  });
+
+  test('with a witness admits a replacement, but no third machine', async () => {
+    const a = (await unchangedMachine(...WITH_USER)).settings();
+    expect(settingsOfGuest(a, [A, { ...B, connected: false }], B).slot).toBe(1);
+    expect(() => settingsOfGuest(a, [A, B], C)).toThrow('has two machines');
+    expect(settingsOfGuest({ ...a, witness: undefined }, [A, B], C).slot).toBe(2);
+  });
+
+  test.each([
+    ['two with a witness', ['primary', 'follower'], { problem: null }, 'ab'],
+    ['two with a witness that is down', ['primary', 'follower'], { problem: 'down' }, ''],
+    ['one that goes on alone', ['primary', null], { problem: 'alone' }, 'b'],
+    ['one without a quorum', ['electing', null], { problem: 'down' }, ''],
+    ['two without a witness', ['primary', 'follower'], undefined, ''],
+    ['three', ['primary', 'follower', 'follower'], undefined, 'abc'],
+    ['three, of which one is down', ['primary', 'follower', null], undefined, 'c'],
+    ['three, of which one is copying', ['primary', 'follower', 'copying'], undefined, 'c'],
+  ])('may lose only a machine that its quorum does not need: %s', (_, roles, witness, expected) => {
+    const members = roles.map((role, slot) => ({ name: 'abc'[slot], slot, role, inReach: role !== null, connected: role !== null, peerURLs: [] }));
+    const voters = members.map(({ name }) => name);
+    const group = { kind: 'quorum', primary: roles[0] === 'primary' ? 'a' : null, members, voters, witness };
+    const replica = { serving: true, alarms: [], peers: [], configuration: { members }, group };
+    const failing = new Map(voters.map((name) => [name, []]));
+    expect(voters.filter((name) => reasonToKeep(name, 'a', replica, failing) === null).join('')).toBe(expected);
+  });
+});

@@ -1,6 +1,7 @@
 /** `edgestore site status`: whether the cluster would go on, with all data, if one machine died now. */
 import { join } from 'node:path';
 import { printable } from '../../base/printable.ts';
+import type { GroupRole, GroupStatus } from '../../group/status.ts';
 import { alarmParagraphs } from '../alarm-text.ts';
 import { fetchPage, type ClientCredentials, type Page } from '../client.ts';
 import { textTable } from '../table.ts';
@@ -22,6 +23,7 @@ const MAX_LAG_S = 2;
 const RENEWAL_LATE_DAYS = 7;
 /** A replica with one of these refuses writes, but its apiserver may still report that it is ready. */
 const READ_ONLY_ALARMS = ['NOSPACE', 'CORRUPT'];
+const SERVING_ROLES: readonly (GroupRole | null)[] = ['primary', 'follower', 'relaying'];
 const K3S_PKI = '/var/lib/rancher/k3s/server/tls';
 const UNSAFE = 'It is not safe to lose a machine now.';
 
@@ -51,6 +53,7 @@ export interface LocalReplica {
   readonly writeAcks?: number;
   /** Absent up to release 0.5.0. */
   readonly reconnecting?: readonly string[];
+  readonly group?: GroupStatus | null;
   readonly alarms: readonly string[];
   readonly problems: readonly string[];
   readonly peers: readonly { name: string; lagSeconds: number }[];
@@ -135,13 +138,30 @@ async function probeControlPlane(
     request('apiserver', EVENTS, TRIAL_EVENT),
     isHealthy('controllers'),
     isHealthy('scheduler'),
-    isHealthy('statefulSets'),
+    site.group === undefined && isHealthy('statefulSets'),
     layout === 'k3s' ? request('apiserver', DNS_ENDPOINTS) : null,
   ]);
   const apiserver = ready?.status === 200;
   const checks = { apiserver, controllers, scheduler, writes: !apiserver || written?.status === 201 };
   const failing = Object.entries(checks).flatMap(([name, passed]) => (passed ? [] : [name]));
   return { failing, runsStatefulSets, dnsNodes: readyNodes(dns) };
+}
+
+/** Why a quorum group would stop without the machine `name`; null if it would go on. */
+function reasonOfQuorum(
+  name: string,
+  { primary, members, voters = [], witness }: GroupStatus,
+): string | null {
+  if (primary === null) return 'the group has no primary';
+  const present = members.filter(({ inReach }) => inReach);
+  // The group is doing without it already.
+  if (name !== primary && !present.some((member) => member.name === name)) return null;
+  const remaining = present.filter(
+    (member) => member.name !== name && voters.includes(member.name) && SERVING_ROLES.includes(member.role),
+  );
+  if (2 * remaining.length > voters.length) return null;
+  if (witness === undefined || remaining.length === 0) return 'the others would have no quorum';
+  return witness.problem === null ? null : 'the witness cannot take its place';
 }
 
 /**
@@ -157,20 +177,43 @@ export function reasonToKeep(
   const connected = membersOf(replica)
     .filter((member) => member.connected)
     .map((member) => member.name);
-  if (!connected.includes(name)) return 'it may have writes that are not here';
+  const { group } = replica;
+  // Cells that were given --group by hand may have members outside of it.
+  const isOneQuorum =
+    group?.kind === 'quorum' && group.members.length >= replica.configuration.members.length;
+  if (!isOneQuorum && !connected.includes(name)) return 'it may have writes that are not here';
   const isWritable = replica.serving && !replica.alarms.some((alarm) => READ_ONLY_ALARMS.includes(alarm));
   const survivors = connected.filter(
     (other) => other !== name && failing.get(other)?.length === 0 && (other !== self || isWritable),
   );
   if (survivors.length === 0) return 'no other machine is ready';
   const { writeAcks = 1 } = replica;
-  if (connected.length - 1 < writeAcks) return `writes need ${writeAcks} replicas (--write-acks)`;
+  if (connected.filter((other) => other !== name).length < writeAcks)
+    return `writes need ${writeAcks} replicas (--write-acks)`;
+  // Lag does not matter there, because a quorum has every acknowledged write.
+  if (isOneQuorum) return reasonOfQuorum(name, group);
   const lagsOf = (names: readonly string[]): number[] =>
     replica.peers.filter((peer) => names.includes(peer.name)).map((peer) => peer.lagSeconds);
   // A stalled link brings no news of the peer's writes. Only the missing acknowledgements show it.
   const lagSeconds =
     name === self ? Math.min(...lagsOf(survivors)) : Math.max(replica.behindSeconds, ...lagsOf([name]));
   return lagSeconds > MAX_LAG_S ? `replication is ${Math.round(lagSeconds)} s behind` : null;
+}
+
+/** Those that the replica does not name itself. */
+function problemsOfGroup(site: SiteSettings, { group, problems }: LocalReplica): string[] {
+  if (group?.kind !== 'quorum') return ['The machines have not formed a quorum group yet.'];
+  const { witness, members } = group;
+  if (witness !== undefined) {
+    const { problem } = witness;
+    return problem === null || problems.some((one) => one.includes(problem)) ? [] : [`Witness: ${problem}`];
+  }
+  if (site.witness !== undefined) return ['The replica does not use the witness yet. Restart the replica.'];
+  return members.length < 3
+    ? [
+        'A group needs three machines ("edgestore site invite"), or two and a witness ("edgestore site apply --witness").',
+      ]
+    : [];
 }
 
 /** Asks the local replica, and the control planes of the machines that it is connected to. */
@@ -192,13 +235,14 @@ async function survey(
   // Again, because the probes take seconds if a link has just failed.
   const replica = await fetchLocalReplica(root);
   const problems = [...replica.alarms.map((alarm) => `Alarm: ${alarm}`), ...replica.problems];
+  if (site.group !== undefined) problems.push(...problemsOfGroup(site, replica));
   // Unlike /admin/status, this page also has etcd's alarms of the other members.
   const { endpoint, credentials } = localTarget(root);
   const { body } = await fetchPage(endpoint, credentials, '/health', TIMEOUT_MS);
   const alarm = /ALARM (\w+)/.exec(body)?.[1];
   if (alarm !== undefined && !replica.alarms.includes(alarm))
     problems.push(`Alarm at another machine: ${alarm}. "etcdctl alarm list" names the member.`);
-  // K3s starts one pod, which its toleration keeps on a dead machine for a day.
+  // K3s starts one pod, which its toleration keeps on a dead machine for minutes, or for a day in a cell.
   const dnsNodes = new Set(planes.flatMap(([, plane]) => plane.dnsNodes));
   if (dnsNodes.size === 1 && connected.length > 1)
     problems.push(
@@ -288,6 +332,11 @@ export async function siteStatus(
     ];
   });
   print(`\n${textTable(['NAME', 'ADDRESS', 'REPLICA', 'CONTROL PLANE', 'MAY DIE'], rows)}\n`);
+  if (replica.group) {
+    const { name, primary, witness } = replica.group;
+    print(printable(`The group ${name} has ${primary === null ? 'no primary' : `the primary ${primary}`}.`));
+    if (witness !== undefined) print(printable(`Its witness is ${witness.description}.`));
+  }
   for (const problem of problems) print(printable(problem));
   for (const text of alarmParagraphs([{ name: site.name, alarms: replica.alarms }])) print(text);
   if (replica.reconnecting?.length)
@@ -297,6 +346,7 @@ export async function siteStatus(
   print(isSafe ? 'Any one machine may die now.' : UNSAFE);
   if (isSafe)
     print('Not checked: your workloads, and warnings that other machines show only in their own status.');
-  const hasOneController = site.layout === 'k3s' || printStatefulSets(site, planes, print);
+  const hasOneController =
+    site.group !== undefined || site.layout === 'k3s' || printStatefulSets(site, planes, print);
   return isSafe && problems.length === 0 && hasOneController && !isLate ? 0 : 1;
 }
