@@ -3,7 +3,7 @@
  *
  *   node e2e/guides/main.ts [--only NAME[,NAME]] [--show]
  *
- * Without --only it runs those that need no kubelet and no disk. Each machine of a guide is a set of
+ * Without --only it runs those that need no kubelet. Each machine of a guide is a set of
  * namespaces on this one. --show prints the output of all commands.
  */
 import { parseArgs } from 'node:util';
@@ -18,7 +18,6 @@ import { nodeImages, startNode } from './node.ts';
 import { Machine, connect } from './machine.ts';
 import { carryLine, podCommand, siteLogs, startSite } from './site.ts';
 import { runSitePods } from './site-pods.ts';
-import { runTwoMachines } from './two-machines.ts';
 import { verifyUnits } from './units.ts';
 
 const { values } = parseArgs({
@@ -132,9 +131,4 @@ if (chosen?.includes('kubeadm') === true)
   await step('docs/guides/kubeadm.md', () => runWithKubelets(values.show));
 if (chosen?.includes('static-pods') === true) await staticPods();
 if (chosen?.includes('site-pods') === true) await runSitePods();
-if (chosen?.includes('two-machines') === true)
-  await step('docs/guides/two-machines.md', async () => {
-    await using dir = TempDir.create('guide-two');
-    return await runTwoMachines(dir.path, values.show, simulateNodes);
-  });
 process.exit();

@@ -12,7 +12,7 @@ import { until } from '../support/until.ts';
 import { BACKGROUND_OUTPUT } from './blocks.ts';
 import { Machine, connect } from './machine.ts';
 import { kubernetesImage, nodeImages, startNode } from './node.ts';
-import { carryLine, expectWrites, startWriter } from './site.ts';
+import { carryLine, expectWrites, startWriter, untilPrints } from './site.ts';
 
 const WITHIN_S = 120;
 /** The exit code also covers the StatefulSet controller, which the verdict does not. */
@@ -39,19 +39,6 @@ const STATEFUL_SET = {
     },
   },
 };
-
-/** Repeats a command until its output matches. @returns the output */
-const untilPrints = (machine: Machine, command: string, expected: RegExp): Promise<string> =>
-  until(
-    `${machine.name}: "${command}" prints ${String(expected)}`,
-    WITHIN_S,
-    async () => {
-      const { text } = await machine.run(command, WITHIN_S);
-      assert.ok(expected.test(text), text);
-      return text;
-    },
-    2_000,
-  );
 
 const untilReady = (machine: Machine, pod: string): Promise<string> =>
   untilPrints(machine, `kubectl get pod -n kube-system ${pod}`, / 1\/1 +Running /);

@@ -3,8 +3,25 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { load } from 'js-yaml';
 import { MANIFESTS, TARGET, UNITS } from '../../datastore/cli/site/layouts.ts';
+import { until } from '../support/until.ts';
 import { BACKGROUND_OUTPUT } from './blocks.ts';
 import type { Machine } from './machine.ts';
+
+/** Enough for Kubernetes to move a pod off a dead node. */
+const WITHIN_S = 240;
+
+/** Repeats a command until its output matches. @returns the output */
+export const untilPrints = (machine: Machine, command: string, expected: RegExp): Promise<string> =>
+  until(
+    `${machine.name}: "${command}" prints ${String(expected)}`,
+    WITHIN_S,
+    async () => {
+      const { text } = await machine.run(command, WITHIN_S);
+      assert.ok(expected.test(text), text);
+      return text;
+    },
+    2_000,
+  );
 
 /**
  * Does what systemd and the kubelet would do with the files of a site: runs the commands of its units and
@@ -40,6 +57,20 @@ export async function podCommand(machine: Machine, file: string): Promise<string
 export async function carryLine(from: Machine, to: Machine): Promise<void> {
   const printed = await from.mustRun(`cat ${BACKGROUND_OUTPUT}`);
   await to.mustRun(`TOKEN=${/site join (\S+)/.exec(printed)![1]}`);
+}
+
+/** Joins and starts `guest`. @param command `init` with its flags, or `invite` */
+export async function joinSite(host: Machine, command: string, guest: Machine): Promise<void> {
+  await host.mustRun(`: >${BACKGROUND_OUTPUT}; edgestore site ${command} >${BACKGROUND_OUTPUT} 2>&1 &`);
+  if (command !== 'invite') {
+    await untilPrints(host, `cat ${BACKGROUND_OUTPUT}`, /To start the site/);
+    await startSite(host);
+  }
+  await untilPrints(host, `cat ${BACKGROUND_OUTPUT}`, /site join /);
+  await carryLine(host, guest);
+  // A machine that has just died counts as connected for some seconds, and cannot be replaced yet.
+  await untilPrints(guest, 'edgestore site join $TOKEN', /shows when the site is ready/);
+  await startSite(guest);
 }
 
 /**

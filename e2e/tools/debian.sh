@@ -11,7 +11,7 @@
 #   systemd      systemd-analyze: checks the units of a site
 #   patroni      Patroni with its client for etcd, and PostgreSQL
 #   python       Python with venv: client libraries and their tests
-#   tunnels      socat, ip, openssl: hosts whose packets go through a test
+#   tunnels      socat, ip, nft, openssl: hosts whose packets go through a test
 set -euo pipefail
 
 declare -A packages=(
@@ -23,7 +23,7 @@ declare -A packages=(
   [python]="python3-venv"
   [systemd]="systemd"
   [images]="poppler-utils"
-  [tunnels]="socat iproute2 openssl"
+  [tunnels]="socat iproute2 nftables openssl"
 )
 
 if [[ $# -eq 0 ]]; then
