@@ -256,10 +256,26 @@ export const longSuites: readonly Suite[] = [
   ),
   suite(
     'docs/guides-power-cut',
-    'The guide to two machines: a cell loses power and reboots offline; the other dies and is replaced',
-    ['e2e/guides/main.ts', '--only', 'two-machines'],
-    15,
-    { tools: ['k8s', 'kwok'], root: true, long: true },
+    'Machines lose power and are replaced: the guide to two machines, two cells, three machines, a hub as witness',
+    ['e2e/guides/shops.ts'],
+    30,
+    { tools: ['k8s', 'kwok'], debian: ['tunnels'], root: true, long: true },
+  ),
+  suite(
+    'group/two-machines',
+    '300 faults of two control planes with a far witness: no lost write, no second primary, no repair by hand',
+    ['e2e/group/two-machines/main.ts', '--shops', '3'],
+    120,
+    { tools: ['etcd', 'k8s'], debian: ['tunnels'], root: true, lane: 'alone', long: true },
+  ),
+  ...['etcd-2', 'etcd-3'].map((store) =>
+    suite(
+      `group/two-machines-${store}`,
+      'The first 30 faults of group/two-machines, on etcd with that many members',
+      ['e2e/group/two-machines/main.ts', '--faults', '30', '--store', store],
+      30,
+      { tools: ['etcd', 'k8s'], debian: ['tunnels'], root: true, lane: 'alone', long: true },
+    ),
   ),
   suite(
     'docs/guides-node',
