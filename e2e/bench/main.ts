@@ -1,6 +1,6 @@
 /**
  * Measures the figures of docs/performance.md and of the README, beside etcd. Needs root, for hosts files,
- * loop devices and cgroups.
+ * loop devices and cgroups. figures/method.ts has the method.
  *
  *   npm run bench -- [--only NAMES] [--rounds 3] [--scale 1] [--earlier CHECKOUT] [--profile DIR] [--write]
  *
@@ -82,7 +82,8 @@ const named =
 const known = entries.flatMap(([name, { steps = [] }]) => [name, ...steps]);
 for (const name of named) {
   if (!known.includes(name)) throw new Error(`unknown name '${name}'; --only takes: ${known.join(', ')}`);
-  if (values.write && !Object.hasOwn(PARTS, name))
+  // The steps of `traffic` are systems, and its tables are complete for those that they name.
+  if (values.write && !Object.hasOwn(PARTS, name) && !TRAFFIC_STEPS.includes(name))
     throw new Error(`--write replaces whole tables, and '${name}' is only a step of a part`);
 }
 const wanted = new Set(named.flatMap((name) => [name, ...(PARTS[name]?.steps ?? [])]));

@@ -1,6 +1,13 @@
 /** Line charts in SVG, for reports. */
 
 const COLORS = ['#1f77b4', '#ff7f0e', '#2ca02c', '#d62728', '#9467bd', '#8c564b', '#17becf', '#e377c2'];
+/** A system has the same colour in all plots. Other lines get theirs by their position. */
+const SYSTEM_COLORS = new Map([
+  ['etcd', '#1f77b4'],
+  ['etcd, leader elsewhere', '#1f77b4'],
+  ['etcd, leader at the site', '#6baed6'],
+  ['EdgeStore', '#ff7f0e'],
+]);
 const LINE_HEIGHT = 14;
 /** The average width of a character. */
 export const CHARACTER_WIDTH = 6.4;
@@ -114,7 +121,7 @@ export function drawPlot(box: PlotBox, plot: Plot): string {
       svgText(xOf(x) + 3, top - 3, label, 'fill="#555"'),
     ]),
     ...lines.flatMap((line, i) => {
-      const color = COLORS[i % COLORS.length]!;
+      const color = SYSTEM_COLORS.get(line.name) ?? COLORS[i % COLORS.length]!;
       const at = legend[i];
       return [
         drawLine({ ...line, points: line.points.map(([x, y]) => [xOf(x), yOf(y)]) }, color),

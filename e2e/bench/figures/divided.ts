@@ -3,7 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startDivided } from '../../kubernetes/divided-stores.ts';
 import type { KubeApi } from '../../kubernetes/kube-api.ts';
 import { CpuGroup, cpuSecondsOf } from '../capacity/cpu-group.ts';
-import { figure, markdownTable } from './pages.ts';
+import { inTurns } from './method.ts';
+import { comparisonTable, figure } from './pages.ts';
 import { progress, type BenchOptions, type Findings } from './part.ts';
 
 /**
@@ -15,7 +16,7 @@ const CLIENTS_PER_KIND = 10;
 /** Without a limit: V8 must have compiled the code before the measurement. */
 const WARM_UP_MS = 12_000;
 const SETTLE_MS = 1_000;
-const ROUND_MS = 3_000;
+const ROUND_MS = 9_000;
 
 const EVENTS = '/api/v1/namespaces/default/events';
 const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
@@ -42,7 +43,7 @@ const KINDS: Readonly<Record<string, Write>> = {
 };
 
 /** @returns the writes per second of each kind */
-async function measure(isDivided: boolean, { edgestore, rounds }: BenchOptions): Promise<number[]> {
+async function measure(isDivided: boolean, { edgestore }: BenchOptions): Promise<number[]> {
   await using stack = new AsyncDisposableStack();
   const { plane, stores } = await startDivided(stack, edgestore, isDivided);
   const pids = [...stores.values()].map(({ pid }) => pid!);
@@ -62,7 +63,7 @@ async function measure(isDivided: boolean, { edgestore, rounds }: BenchOptions):
     for (const group of groups) group.limit(CORES);
     await sleep(SETTLE_MS);
     const [before, cpuBefore, startMs] = [[...written], pids.map(cpuSecondsOf), performance.now()];
-    await sleep(rounds * ROUND_MS);
+    await sleep(ROUND_MS);
     const seconds = (performance.now() - startMs) / 1_000;
     end.abort();
     const cores = pids.map((pid, i) => figure((cpuSecondsOf(pid) - cpuBefore[i]!) / seconds));
@@ -75,11 +76,12 @@ async function measure(isDivided: boolean, { edgestore, rounds }: BenchOptions):
 
 export async function divided(options: BenchOptions): Promise<Findings> {
   const withTotal = (rates: number[]): number[] => [...rates, rates.reduce((sum, rate) => sum + rate)];
-  const one = withTotal(await measure(false, options));
-  const three = withTotal(await measure(true, options));
-  const rows = [...Object.keys(KINDS), 'all'].map((kind, i) => {
-    return [kind, figure(one[i]!), figure(three[i]!), (three[i]! / one[i]!).toFixed(2)];
-  });
-  const head = [`writes/s, ${CORES} of a core for each store`, 'one store', 'three', 'ratio'];
-  return { text: { divided: markdownTable(head, rows) } };
+  const results = await inTurns([false, true], options.rounds, async (isDivided) =>
+    withTotal(await measure(isDivided, options)),
+  );
+  const rows = [...Object.keys(KINDS), 'all'].map(
+    (kind, i) => [kind, results.map((rounds) => rounds.map((rates) => rates[i]!))] as const,
+  );
+  const head = [`writes/s, ${CORES} of a core for each store`, 'one store', 'three'];
+  return { text: { divided: comparisonTable(rows, head) } };
 }

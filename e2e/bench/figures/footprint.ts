@@ -1,12 +1,12 @@
 /** The memory of one member, the time that it takes to start, and what overwrites cost its disk. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster, type EtcdLike } from '../../support/member.ts';
+import { Cluster, type EtcdLike, type Launcher } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { Device } from '../flash/device.ts';
 import { anonymousMiB, memoryMiB, peakMiB } from '../footprint/memory.ts';
 import { Objects } from '../footprint/objects.ts';
-import { median } from '../table.ts';
-import { comparisonTable, figure, type Comparison } from './pages.ts';
+import { inTurns } from './method.ts';
+import { comparisonTable, figure } from './pages.ts';
 import { progress, type BenchOptions, type Findings } from './part.ts';
 
 export const FOOTPRINT_STEPS = ['memory', 'start', 'overwrites'];
@@ -22,114 +22,87 @@ const EMPTY_IDLE_MS = 10_000;
 /** etcd's file for a million objects can exceed the default. */
 const QUOTA = `--quota-backend-bytes=${8 * 2 ** 30}`;
 
-interface Store {
-  readonly member: EtcdLike;
-  readonly objects: Objects;
-}
+type Finding = readonly [title: string, value: number, unit: string];
 
-/** etcd and EdgeStore, not started yet. */
-async function createStores(
-  stack: AsyncDisposableStack,
-  options: BenchOptions,
-  count: number,
-): Promise<Store[]> {
+async function createMember(stack: AsyncDisposableStack, launcher: Launcher): Promise<EtcdLike> {
   const dir = stack.use(TempDir.create('footprint'));
-  const stores: Store[] = [];
-  for (const launcher of [options.etcd, options.edgestore]) {
-    const cluster = stack.use(
-      await Cluster.create(launcher, { dir, flags: [QUOTA], readyTimeoutMs: 300_000 }),
-    );
-    stores.push({ member: cluster.members[0]!, objects: new Objects(count, VALUE_BYTES) });
-  }
-  return stores;
+  return stack.use(await Cluster.create(launcher, { dir, flags: [QUOTA], readyTimeoutMs: 300_000 }))
+    .members[0]!;
 }
 
-/** A table, whose rows the two systems measure in turn. */
-class Table {
-  readonly rows: Comparison[] = [];
-  readonly #stores: readonly Store[];
-
-  constructor(stores: readonly Store[]) {
-    this.#stores = stores;
-  }
-
-  async add(title: string, unit: string, of: (store: Store) => number | Promise<number>): Promise<void> {
-    const row: Comparison = [title, await of(this.#stores[0]!), await of(this.#stores[1]!), unit];
-    progress(`${title}: etcd ${figure(row[1], unit)}, EdgeStore ${figure(row[2], unit)}`);
-    this.rows.push(row);
-  }
+async function restartSeconds(member: EtcdLike): Promise<number> {
+  await member.kill();
+  const startMs = performance.now();
+  await member.start();
+  return (performance.now() - startMs) / 1_000;
 }
 
-async function restartSeconds({ member }: Store, rounds: number): Promise<number> {
-  const seconds: number[] = [];
-  while (seconds.length < rounds) {
-    await member.kill();
-    const startMs = performance.now();
-    await member.start();
-    seconds.push((performance.now() - startMs) / 1_000);
-  }
-  return median(seconds);
-}
-
-const anonymous = ({ member }: Store): number => anonymousMiB(member.pid!);
-
-/** Fills the stores, and measures their memory and their start. */
-async function addLoaded(table: Table, stores: readonly Store[], options: BenchOptions): Promise<void> {
-  const { rounds, scaled, wants } = options;
-  for (const { member, objects } of stores) await objects.create(member.endpoint);
-  const size = `${figure(stores[0]!.objects.count)} objects`;
+/** Fills the store, and measures its memory and its start. */
+async function* whenLoaded(
+  member: EtcdLike,
+  objects: Objects,
+  { scaled, wants }: BenchOptions,
+): AsyncGenerator<Finding> {
+  await objects.create(member.endpoint);
+  const size = `${figure(objects.count)} objects`;
   if (wants('memory')) await sleep(scaled(IDLE_MS));
-  if (wants('memory')) await table.add(`anonymous memory, ${size}`, 'MiB', anonymous);
-  if (wants('start'))
-    await table.add(`start after \`kill -9\`, ${size}`, 's', (one) => restartSeconds(one, rounds));
+  if (wants('memory')) yield [`anonymous memory, ${size}`, anonymousMiB(member.pid!), 'MiB'];
+  if (wants('start')) yield [`start after \`kill -9\`, ${size}`, await restartSeconds(member), 's'];
 }
 
-export async function footprint(options: BenchOptions): Promise<Findings> {
-  const { rounds, scaled, wants } = options;
+async function* footprintRound(launcher: Launcher, options: BenchOptions): AsyncGenerator<Finding> {
+  const { scaled, wants } = options;
   await using stack = new AsyncDisposableStack();
-  const stores = await createStores(stack, options, scaled(OBJECTS));
-  const devices = new Map(stores.map((store) => [store, stack.use(new Device(store.member.dataDir))]));
-  const table = new Table(stores);
-  for (const { member } of stores) {
-    // Before its device is unmounted.
-    stack.defer(async () => void (await member.stop()));
-    await member.start();
-  }
-  if (wants('start')) await table.add('start, empty', 's', (store) => restartSeconds(store, rounds));
+  const member = await createMember(stack, launcher);
+  const device = stack.use(new Device(member.dataDir));
+  // Before its device is unmounted.
+  stack.defer(async () => void (await member.stop()));
+  await member.start();
+  if (wants('start')) yield ['start, empty', await restartSeconds(member), 's'];
   if (wants('memory')) {
     await sleep(scaled(EMPTY_IDLE_MS));
-    await table.add('all memory, empty', 'MiB', ({ member }) => memoryMiB(member.pid!));
-    await table.add('anonymous memory, empty', 'MiB', anonymous);
+    yield ['all memory, empty', memoryMiB(member.pid!), 'MiB'];
+    yield ['anonymous memory, empty', anonymousMiB(member.pid!), 'MiB'];
   }
-  await addLoaded(table, stores, options);
-  if (wants('overwrites')) {
-    const batch = scaled(OVERWRITES / COMPACTIONS);
-    const bytes = new Map<Store, number>();
-    await table.add('peak of anonymous memory under overwrites', 'MiB', async (store) => {
-      const { member, objects } = store;
-      const device = devices.get(store)!;
-      const before = await device.counters();
-      const peak = await peakMiB(member.pid!, async () => {
-        for (let i = 0; i < COMPACTIONS; i++) await objects.overwrite(member.endpoint, batch);
-      });
-      bytes.set(store, (await device.counters()).bytes - before.bytes);
-      return peak;
-    });
-    await table.add(
-      'bytes to the disk for each overwrite',
-      '',
-      (one) => bytes.get(one)! / (batch * COMPACTIONS),
-    );
-  }
-  return { text: { footprint: comparisonTable(table.rows) } };
+  const objects = new Objects(scaled(OBJECTS), VALUE_BYTES);
+  yield* whenLoaded(member, objects, options);
+  if (!wants('overwrites')) return;
+  const batch = scaled(OVERWRITES / COMPACTIONS);
+  const before = await device.counters();
+  const peak = await peakMiB(member.pid!, async () => {
+    for (let i = 0; i < COMPACTIONS; i++) await objects.overwrite(member.endpoint, batch);
+  });
+  const bytes = (await device.counters()).bytes - before.bytes;
+  yield ['peak of anonymous memory under overwrites', peak, 'MiB'];
+  yield ['bytes to the disk for each overwrite', bytes / (batch * COMPACTIONS), ''];
 }
 
-/** Takes about five minutes, and 4 GB of disk. */
-export async function million(options: BenchOptions): Promise<Findings> {
+async function* millionRound(launcher: Launcher, options: BenchOptions): AsyncGenerator<Finding> {
   await using stack = new AsyncDisposableStack();
-  const stores = await createStores(stack, options, options.scaled(MANY_OBJECTS));
-  for (const { member } of stores) await member.start();
-  const table = new Table(stores);
-  await addLoaded(table, stores, { ...options, rounds: 1, wants: () => true });
-  return { text: { million: comparisonTable(table.rows) } };
+  const member = await createMember(stack, launcher);
+  await member.start();
+  const objects = new Objects(options.scaled(MANY_OBJECTS), VALUE_BYTES);
+  yield* whenLoaded(member, objects, { ...options, wants: () => true });
 }
+
+/** Each round has a new store, because the memory of a process depends on all that it has done. */
+async function compare(round: typeof footprintRound, options: BenchOptions): Promise<string> {
+  const results = await inTurns([options.etcd, options.edgestore], options.rounds, async (launcher) => {
+    const findings = await Array.fromAsync(round(launcher, options));
+    for (const [title, value, unit] of findings)
+      progress(`${launcher.kind}, ${title}: ${figure(value, unit)}`);
+    return findings;
+  });
+  const seriesAt = (row: number): number[][] =>
+    results.map((rounds) => rounds.map((findings) => findings[row]![1]));
+  return comparisonTable(results[0]![0]!.map(([title, , unit], row) => [title, seriesAt(row), unit]));
+}
+
+export const footprint = async (options: BenchOptions): Promise<Findings> => ({
+  text: { footprint: await compare(footprintRound, options) },
+});
+
+/** Each round takes about five minutes. */
+export const million = async (options: BenchOptions): Promise<Findings> => ({
+  text: { million: await compare(millionRound, options) },
+});

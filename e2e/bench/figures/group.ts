@@ -8,36 +8,35 @@ import { measureCapacity } from '../capacity/measure.ts';
 import { CORES } from '../capacity/report.ts';
 import { LINEARIZABLE_READS, WATCH_EVENTS } from '../capacity/workloads.ts';
 import type { BenchCase } from '../cases.ts';
-import { median } from '../table.ts';
 import { leader } from '../wan/phases.ts';
 import { Sites } from '../wan/sites.ts';
-import { comparisonTable, figure, markdownTable } from './pages.ts';
-import { progress, type BenchOptions, type Findings } from './part.ts';
+import { inTurns, oneByOne, type Series } from './method.ts';
+import { comparisonTable, markdownTable, ratio } from './pages.ts';
+import { progress, QUORUM_GROUP, type BenchOptions, type Findings } from './part.ts';
 
-const GROUP = ['--group=a', '--without-quorum=stop'];
 const PUTS: BenchCase = { id: 'puts', op: 'put', clients: 200, conns: 21, total: 10_000, valueBytes: 1_024 };
 const READS: BenchCase = { ...PUTS, id: 'reads', op: 'range', total: 20_000 };
 const LONE_PUTS: BenchCase = { ...PUTS, id: 'lone puts', clients: 1, conns: 1, total: 500 };
 /** The load generator needs this many for its percentiles. */
 const OPERATIONS_MIN = 200;
-/** In units of a round. V8 takes about that long to compile what three members run. */
+/** In units of a round. V8 takes about that long to compile what three members run for a put. */
 const WARM_UP = 5;
 const PROBE_MS = 10;
 const CAPACITY_S = 4;
 const FAR_MS = 100;
 
-/** The median of the rounds that follow the warm-up. */
+/** Warms all systems up, and lets them take turns. @param systems the endpoints of each */
 async function measure(
-  endpoints: readonly string[],
+  systems: readonly (readonly string[])[],
   load: BenchCase,
   value: 'opsPerSecond' | 'p50Ms',
   { rounds, scaled }: BenchOptions,
-): Promise<number> {
+): Promise<Series[]> {
   const total = Math.max(OPERATIONS_MIN, scaled(load.total));
-  await benchmark(endpoints, load, WARM_UP * total);
-  const values: number[] = [];
-  while (values.length < rounds) values.push((await benchmark(endpoints, load, total))[value]);
-  return median(values);
+  for (const endpoints of systems)
+    await benchmark(endpoints, load, (load.op === 'put' ? WARM_UP : 1) * total);
+  progress(`measuring ${load.id}`);
+  return inTurns(systems, rounds, async (endpoints) => (await benchmark(endpoints, load, total))[value]);
 }
 
 const primaryOf = (endpoints: readonly string[]): Promise<number> =>
@@ -75,103 +74,84 @@ async function pauseMs({ members, endpoints }: Cluster, how: 'kill' | 'stop'): P
   return result;
 }
 
-async function threeMembers(launcher: Launcher, options: BenchOptions) {
-  await using dir = TempDir.create('group');
-  await using cluster = await Cluster.create(launcher, {
-    dir,
-    members: 3,
-    flags: launcher.kind === 'etcd' ? [] : GROUP,
-  });
+async function startGroup(
+  stack: AsyncDisposableStack,
+  launcher: Launcher,
+  members: number,
+): Promise<Cluster> {
+  const dir = stack.use(TempDir.create('group'));
+  const flags = launcher.kind === 'etcd' ? [] : QUORUM_GROUP;
+  const cluster = stack.use(await Cluster.create(launcher, { dir, members, flags }));
   await cluster.start();
-  const { endpoints } = cluster;
-  const rpc = new Rpc(endpoints[0]!);
-  await rpc.put(RANGE_KEY, 'v'.repeat(READS.valueBytes)).finally(() => rpc.close());
-  const pauses = { kill: [] as number[], stop: [] as number[] };
-  // While the store is empty, so that members start quickly.
-  for (let round = 0; round < options.rounds; round++)
-    for (const how of ['kill', 'stop'] as const) pauses[how].push(await pauseMs(cluster, how));
-  const puts = await measure(endpoints, PUTS, 'opsPerSecond', options);
-  const reads = await measure(endpoints, READS, 'opsPerSecond', options);
-  const primary = await primaryOf(endpoints);
-  const atPrimary = await measure([endpoints[primary]!], LONE_PUTS, 'p50Ms', options);
-  const atFollower = await measure([endpoints[(primary + 1) % 3]!], LONE_PUTS, 'p50Ms', options);
-  progress(`${launcher.kind}, three members: ${figure(puts)} puts/s`);
-  await Promise.all(cluster.members.map((member) => member.kill()));
-  return { puts, reads, atPrimary, atFollower, kill: median(pauses.kill), stop: median(pauses.stop) };
+  return cluster;
 }
 
-async function besideEtcd(options: BenchOptions): Promise<string> {
-  const theirs = await threeMembers(options.etcd, options);
-  const ours = await threeMembers(options.edgestore, options);
-  return comparisonTable([
-    ['puts/s, 200 clients', theirs.puts, ours.puts],
-    ['linearizable reads/s, 200 clients', theirs.reads, ours.reads],
-    ["a lone client's put at the primary", theirs.atPrimary, ours.atPrimary, 'ms'],
-    ["a lone client's put at a follower", theirs.atFollower, ours.atFollower, 'ms'],
-    ['pause in writes after `kill -9` of the primary', theirs.kill, ours.kill, 'ms'],
-    ['pause in writes when the primary is stopped', theirs.stop, ours.stop, 'ms'],
-  ]);
-}
-
-async function fiveAgainstOne({ edgestore }: BenchOptions): Promise<string> {
-  const workloads = [LINEARIZABLE_READS, WATCH_EVENTS];
-  async function ratesOf(members: number): Promise<number[]> {
-    await using dir = TempDir.create('group-size');
-    await using cluster = await Cluster.create(edgestore, { dir, members, flags: GROUP });
-    await cluster.start();
-    // The watchers' own puts are too few to have V8 compile the path of a write.
-    await benchmark(cluster.endpoints, { ...PUTS, clients: 10, conns: 5 }, 2 * PUTS.total);
-    const rates: number[] = [];
-    for (const workload of workloads)
-      rates.push((await measureCapacity(cluster, workload, CAPACITY_S)).perSecond);
-    return rates;
+export async function group(options: BenchOptions): Promise<Findings> {
+  await using stack = new AsyncDisposableStack();
+  const clusters = await oneByOne([options.etcd, options.edgestore], (launcher) =>
+    startGroup(stack, launcher, 3),
+  );
+  const all = clusters.map(({ endpoints }) => endpoints);
+  for (const [endpoint] of all) {
+    const rpc = new Rpc(endpoint!);
+    await rpc.put(RANGE_KEY, 'v'.repeat(READS.valueBytes)).finally(() => rpc.close());
   }
-  const [one, five] = [await ratesOf(1), await ratesOf(5)];
-  return markdownTable(
-    [`with ${CORES} of a core for each`, 'one replica', 'a group of five', 'ratio'],
-    workloads.map(({ name }, i) => [
-      `${name.toLowerCase()}/s`,
-      figure(one[i]!),
-      figure(five[i]!),
-      (five[i]! / one[i]!).toFixed(2),
-    ]),
-  );
+  const afterPrimary = (places: number): Promise<string[][]> =>
+    oneByOne(all, async (endpoints) => [endpoints[((await primaryOf(endpoints)) + places) % 3]!]);
+  // While the stores are empty, so that members start quickly.
+  const killed = await inTurns(clusters, options.rounds, (cluster) => pauseMs(cluster, 'kill'));
+  const stopped = await inTurns(clusters, options.rounds, (cluster) => pauseMs(cluster, 'stop'));
+  const table = comparisonTable([
+    ['puts/s, 200 clients', await measure(all, PUTS, 'opsPerSecond', options)],
+    ['linearizable reads/s, 200 clients', await measure(all, READS, 'opsPerSecond', options)],
+    [
+      "a lone client's put at the primary",
+      await measure(await afterPrimary(0), LONE_PUTS, 'p50Ms', options),
+      'ms',
+    ],
+    [
+      "a lone client's put at a follower",
+      await measure(await afterPrimary(1), LONE_PUTS, 'p50Ms', options),
+      'ms',
+    ],
+    ['pause in writes after `kill -9` of the primary', killed, 'ms'],
+    ['pause in writes when the primary is stopped', stopped, 'ms'],
+  ]);
+  // The last member of etcd would wait seconds for a successor.
+  await Promise.all(clusters[0]!.members.map((member) => member.kill()));
+  return { text: { group: table } };
 }
 
-/** A lone client's put at the primary of three. @returns with a fourth member also the time when it is cut off */
-async function putMs(members: 3 | 4, options: BenchOptions): Promise<number[]> {
-  await using dir = TempDir.create('group-far');
-  await using sites = await Sites.start(options.edgestore, members, 0, dir, (i) =>
-    i < 3 ? GROUP : ['--group=b'],
-  );
-  const primary = [sites.endpoints[await primaryOf(sites.endpoints.slice(0, 3))]!];
-  if (members === 4) await sites.links.setDelay(FAR_MS, 3);
-  const connected = await measure(primary, LONE_PUTS, 'p50Ms', options);
-  if (members === 3) return [connected];
-  await sites.links.isolate(3);
-  const cutOff = await measure(primary, LONE_PUTS, 'p50Ms', options);
-  await sites.links.healAll();
-  return [connected, cutOff];
+export async function groupSize({ edgestore, rounds }: BenchOptions): Promise<Findings> {
+  await using stack = new AsyncDisposableStack();
+  const clusters = await oneByOne([1, 5], (members) => startGroup(stack, edgestore, members));
+  // The watchers' own puts are too few to have V8 compile the path of a write.
+  for (const { endpoints } of clusters)
+    await benchmark(endpoints, { ...PUTS, clients: 10, conns: 5 }, 2 * PUTS.total);
+  const rows = await oneByOne([LINEARIZABLE_READS, WATCH_EVENTS], async (workload) => {
+    const rate = async (cluster: Cluster): Promise<number> =>
+      (await measureCapacity(cluster, workload, CAPACITY_S)).perSecond;
+    return [`${workload.name.toLowerCase()}/s`, await inTurns(clusters, rounds, rate)] as const;
+  });
+  const head = [`with ${CORES} of a core for each`, 'one replica', 'a group of five'];
+  return { text: { 'group-size': comparisonTable(rows, head) } };
 }
 
-async function withFarGroup(options: BenchOptions): Promise<string> {
-  const times = [...(await putMs(3, options)), ...(await putMs(4, options))];
-  return markdownTable(
-    ['another group', "a lone client's put", 'ratio'],
-    ['none', `${FAR_MS} ms away`, 'disconnected'].map((title, i) => [
-      title,
-      figure(times[i]!, 'ms'),
-      (times[i]! / times[0]!).toFixed(2),
-    ]),
-  );
+/** Only ratios, because the part `group` has the time of a lone put, and the links here pass through proxies. */
+export async function groupFar(options: BenchOptions): Promise<Findings> {
+  await using stack = new AsyncDisposableStack();
+  const cases = ['none', `${FAR_MS} ms away`, 'disconnected'];
+  const primaries = await oneByOne(cases, async (other) => {
+    const dir = stack.use(TempDir.create('group-far'));
+    const flagsOf = (i: number): string[] => (i < 3 ? QUORUM_GROUP : ['--group=b']);
+    const sites = stack.use(await Sites.start(options.edgestore, other === 'none' ? 3 : 4, 0, dir, flagsOf));
+    const primary = await primaryOf(sites.endpoints.slice(0, 3));
+    if (other === 'disconnected') await sites.links.isolate(3);
+    else if (other !== 'none') await sites.links.setDelay(FAR_MS, 3);
+    stack.defer(() => sites.links.healAll());
+    return [sites.endpoints[primary]!];
+  });
+  const [alone, ...others] = await measure(primaries, LONE_PUTS, 'p50Ms', options);
+  const rows = others.map((times, i) => [cases[i + 1]!, ratio(times, alone!)]);
+  return { text: { 'group-far': markdownTable(['another group', 'time of a put ÷ time without it'], rows) } };
 }
-
-export const group = async (options: BenchOptions): Promise<Findings> => ({
-  text: { group: await besideEtcd(options) },
-});
-export const groupSize = async (options: BenchOptions): Promise<Findings> => ({
-  text: { 'group-size': await fiveAgainstOne(options) },
-});
-export const groupFar = async (options: BenchOptions): Promise<Findings> => ({
-  text: { 'group-far': await withFarGroup(options) },
-});

@@ -1,6 +1,6 @@
 /** What reaches the disk under an idle Kubernetes. `npm run bench:flash` has more setups. */
 import { openCalls } from '../calls.ts';
-import { edgestore, etcd, metric, type StartStore } from '../flash/stores.ts';
+import { edgestore, etcd, kine, metric, type StartStore } from '../flash/stores.ts';
 import { CYCLE_S, Workload } from '../flash/workload.ts';
 import { comparisonTable } from './pages.ts';
 import type { BenchOptions, Findings } from './part.ts';
@@ -16,7 +16,7 @@ interface Day {
   readonly flushes: number;
 }
 
-async function measure(start: StartStore, { scaled }: BenchOptions): Promise<Day> {
+async function measure(start: StartStore, writesZeros: boolean, { scaled }: BenchOptions): Promise<Day> {
   await using stack = new AsyncDisposableStack();
   const { endpoint, device } = (await start(stack, 1))[0]!;
   const site = { name: 'main', nodes: NODES, leaders: true };
@@ -28,7 +28,7 @@ async function measure(start: StartStore, { scaled }: BenchOptions): Promise<Day
   const counters = async () => ({
     ...(await device.counters()),
     used: device.usedBytes,
-    journal: await metric(endpoint, JOURNAL_BYTES),
+    journal: writesZeros ? await metric(endpoint, JOURNAL_BYTES) : 0,
   });
   const before = await counters();
   await workload.inRealTime(seconds);
@@ -36,7 +36,7 @@ async function measure(start: StartStore, { scaled }: BenchOptions): Promise<Day
   const grown = (name: keyof typeof after): number => after[name] - before[name];
   // EdgeStore fills its journal with zeros in steps, of which the sample has one or none. Until it has old
   // files to reuse, it writes one zero for each byte of the journal, so those count instead.
-  const bytes = grown('bytes') + (start === etcd ? 0 : grown('journal') - Math.max(0, grown('used')));
+  const bytes = grown('bytes') + (writesZeros ? grown('journal') - Math.max(0, grown('used')) : 0);
   return {
     gigabytes: (bytes / 1e9) * (DAY_S / seconds),
     flushes: grown('flushes') * (DAY_S / seconds),
@@ -45,13 +45,16 @@ async function measure(start: StartStore, { scaled }: BenchOptions): Promise<Day
 
 export async function heartbeats(options: BenchOptions): Promise<Findings> {
   const release = edgestore([], () => options.edgestore);
-  const [theirs, ours] = await Promise.all([measure(etcd, options), measure(release, options)]);
-  return {
-    text: {
-      heartbeats: comparisonTable([
-        ['written in a day', theirs.gigabytes, ours.gigabytes, 'GB'],
-        ['flushes in a day', theirs.flushes, ours.flushes],
-      ]),
-    },
-  };
+  // All at once, and one round: these counts do not depend on the speed of the machine.
+  const days = await Promise.all(
+    [etcd, kine('NORMAL'), release].map((start) => measure(start, start === release, options)),
+  );
+  const table = comparisonTable(
+    [
+      ['written in a day', days.map(({ gigabytes }) => [gigabytes]), 'GB'],
+      ['flushes in a day', days.map(({ flushes }) => [flushes])],
+    ],
+    ['', 'etcd', 'kine', 'EdgeStore'],
+  );
+  return { text: { heartbeats: table } };
 }

@@ -2,7 +2,6 @@
 import { ControlPlane } from '../../kubernetes/control-plane.ts';
 import type { KubeApi } from '../../kubernetes/kube-api.ts';
 import { createDeployment, createNodes } from '../../kubernetes/scenario.ts';
-import { Rpc } from '../../robustness/shared/rpc.ts';
 import type { Launcher } from '../../support/member.ts';
 import { output } from '../../support/output.ts';
 import { TempDir } from '../../support/temp.ts';
@@ -12,22 +11,22 @@ import { picture } from '../cluster-size/report.ts';
 import { median } from '../table.ts';
 import { leader } from '../wan/phases.ts';
 import { Sites } from '../wan/sites.ts';
-import { figure, markdownTable } from './pages.ts';
+import { inTurns, seriesOf } from './method.ts';
+import { figure, markdownTable, withRange } from './pages.ts';
 import { progress, type BenchOptions, type Findings } from './part.ts';
 
 /** One way, between any two members. */
 const DELAYS_MS = [0, 25, 100];
 const NODES = 10;
 const MANY_PODS = 100;
-const PUTS = 9;
+const SINGLE_PODS = 3;
 const TIMEOUT_S = 180;
 /** The member that the apiserver uses. */
 const SITE = 0;
 const COLUMNS = ['etcd, leader elsewhere', 'etcd, leader at the site', 'EdgeStore'];
 
-/** Medians, in milliseconds. */
+/** Of one round, in milliseconds. */
 interface Times {
-  readonly put: number;
   readonly onePod: number;
   readonly manyPods: number;
 }
@@ -68,20 +67,12 @@ async function medianOf(count: number, measure: () => Promise<number>): Promise<
   return median(values);
 }
 
-async function timesAt(sites: Sites, api: KubeApi, namespace: string, options: BenchOptions): Promise<Times> {
-  const { rounds, scaled } = options;
+async function timesAt(api: KubeApi, namespace: string, { scaled }: BenchOptions): Promise<Times> {
   // Not counted: the first pod waits for its namespace's service account, and for nodes without taints.
   await timeToBind(api, namespace, 1);
-  using stack = new DisposableStack();
-  const rpc = stack.adopt(new Rpc(sites.endpoints[SITE]!), (client) => client.close());
   return {
-    put: await medianOf(PUTS, async () => {
-      const startMs = performance.now();
-      await rpc.put('bench', 'v'.repeat(256));
-      return performance.now() - startMs;
-    }),
-    onePod: await medianOf(2 * rounds - 1, () => timeToBind(api, namespace, 1)),
-    manyPods: await medianOf(rounds, () => timeToBind(api, namespace, scaled(MANY_PODS))),
+    onePod: await medianOf(SINGLE_PODS, () => timeToBind(api, namespace, 1)),
+    manyPods: await timeToBind(api, namespace, scaled(MANY_PODS)),
   };
 }
 
@@ -112,7 +103,7 @@ async function measure(launcher: Launcher, delayMs: number, options: BenchOption
   const columns: Times[] = [];
   for (const at of leaders) {
     if (at !== null) await moveLeader(sites, at);
-    columns.push(await timesAt(sites, plane.api, `leader-${at}`, options));
+    columns.push(await timesAt(plane.api, `leader-${at}`, options));
     if (at !== null && (await leader(sites)) !== at) throw new Error('etcd has elected another leader');
     progress(`${launcher.kind}, ${delayMs} ms: ${JSON.stringify(columns.at(-1))}`);
   }
@@ -120,19 +111,23 @@ async function measure(launcher: Launcher, delayMs: number, options: BenchOption
 }
 
 export async function kubernetes(options: BenchOptions): Promise<Findings> {
-  const byDelay = new Map<number, Times[]>();
+  /** For each delay and column, the rounds. */
+  const byDelay = new Map<number, Times[][]>();
   for (const delayMs of DELAYS_MS) {
-    const ofEtcd = await measure(options.etcd, delayMs, options);
-    byDelay.set(delayMs, [...ofEtcd, ...(await measure(options.edgestore, delayMs, options))]);
+    const systems = await inTurns([options.etcd, options.edgestore], options.rounds, (launcher) =>
+      measure(launcher, delayMs, options),
+    );
+    const columns = systems.flatMap((rounds) => rounds[0]!.map((_, i) => rounds.map((times) => times[i]!)));
+    byDelay.set(delayMs, columns);
   }
-  const titles = { onePod: 'one pod', manyPods: `${options.scaled(MANY_PODS)} pods`, put: 'a put' };
+  const titles = { onePod: 'one pod', manyPods: `${options.scaled(MANY_PODS)} pods` };
   const table = (names: readonly (keyof Times)[], delaysMs: readonly number[]): string =>
     markdownTable(
       ['', ...COLUMNS],
       names.flatMap((name) =>
         delaysMs.map((delayMs) => [
           `${titles[name]}, sites ${delayMs} ms apart`,
-          ...byDelay.get(delayMs)!.map((times) => figure(times[name], 'ms')),
+          ...byDelay.get(delayMs)!.map((times) => withRange(seriesOf(times, name), 'ms')),
         ]),
       ),
     );
@@ -143,10 +138,12 @@ export async function kubernetes(options: BenchOptions): Promise<Findings> {
     lines: COLUMNS.map((column, i) => ({
       name: column,
       style: 'dots' as const,
-      points: [...byDelay].map(([delayMs, columns]) => [delayMs, columns[i]![name]] as const),
+      points: [...byDelay].map(
+        ([delayMs, columns]) => [delayMs, median(seriesOf(columns[i]!, name))] as const,
+      ),
     })),
   }));
-  const all = ['onePod', 'manyPods', 'put'] as const;
+  const all = ['onePod', 'manyPods'] as const;
   return {
     text: { kubernetes: table(all, DELAYS_MS), 'kubernetes-short': table(all, [25]) },
     plots: { 'scale.svg': picture('From kubectl scale to bound pods', plots) },

@@ -4,9 +4,9 @@ import type { KubeApi } from '../../kubernetes/kube-api.ts';
 import { Rpc } from '../../robustness/shared/rpc.ts';
 import { Cluster, type Launcher } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
-import { median } from '../table.ts';
+import { inTurns, oneByOne } from './method.ts';
 import { comparisonTable, figure } from './pages.ts';
-import { progress, type BenchOptions, type Findings } from './part.ts';
+import type { BenchOptions, Findings } from './part.ts';
 
 const OBJECTS = 100_000;
 const WARM_UP_OBJECTS = 10_000;
@@ -57,32 +57,37 @@ async function list(api: KubeApi, objects: number): Promise<number> {
   return (1_000 * listed) / (performance.now() - startMs);
 }
 
-/** @returns the median of the objects per second */
-async function measure(launcher: Launcher, { rounds, scaled }: BenchOptions): Promise<number> {
-  await using dir = TempDir.create('lists');
-  await using cluster = await Cluster.create(launcher, { dir });
+/** Starts a store and its apiserver, fills them, and warms them up. */
+async function prepare(
+  stack: AsyncDisposableStack,
+  launcher: Launcher,
+  { scaled }: BenchOptions,
+): Promise<KubeApi> {
+  const dir = stack.use(TempDir.create('lists'));
+  const cluster = stack.use(await Cluster.create(launcher, { dir }));
   await cluster.start();
   const etcd = cluster.endpoints[0]!;
   // With its cache, the apiserver would serve the pages without the store.
   const apiserverFlags = ['--watch-cache=false'];
-  await using plane = await ControlPlane.create({
+  const plane = await ControlPlane.create({
     dir,
     name: 'plane',
     etcd,
     apiserverOnly: true,
     apiserverFlags,
   });
-  await plane.start();
+  await stack.use(plane).start();
   await fill(plane.api, etcd, scaled(OBJECTS));
   await list(plane.api, scaled(WARM_UP_OBJECTS));
-  const rates: number[] = [];
-  while (rates.length < rounds) rates.push(await list(plane.api, scaled(OBJECTS)));
-  progress(`${launcher.kind} lists ${rates.map((rate) => figure(rate)).join('; ')} objects/s`);
-  return median(rates);
+  return plane.api;
 }
 
 export async function lists(options: BenchOptions): Promise<Findings> {
-  const title = `objects/s in a list of ${figure(options.scaled(OBJECTS))}`;
-  const theirs = await measure(options.etcd, options);
-  return { text: { lists: comparisonTable([[title, theirs, await measure(options.edgestore, options)]]) } };
+  await using stack = new AsyncDisposableStack();
+  const objects = options.scaled(OBJECTS);
+  const apis = await oneByOne([options.etcd, options.edgestore], (launcher) =>
+    prepare(stack, launcher, options),
+  );
+  const rates = await inTurns(apis, options.rounds, (api) => list(api, objects));
+  return { text: { lists: comparisonTable([[`objects/s in a list of ${figure(objects)}`, rates]]) } };
 }

@@ -4,12 +4,14 @@ import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { ROOT } from '../../support/edgestore.ts';
 import { writeReport } from '../../support/reports.ts';
+import { median } from '../table.ts';
+import type { Series } from './method.ts';
 import type { Findings } from './part.ts';
 
 const PAGES = ['README.md', 'docs/performance.md'];
 
-/** A figure of two systems. */
-export type Comparison = readonly [title: string, base: number, edgestore: number, unit?: string];
+/** One quantity of several systems. The last system is compared with the first. */
+export type Comparison = readonly [title: string, systems: readonly Series[], unit?: string];
 
 /** Further digits would only be noise. NaN stands for a task that the server did not complete. */
 export function figure(value: number, unit = ''): string {
@@ -18,18 +20,37 @@ export function figure(value: number, unit = ''): string {
   return `${digits} ${unit}`.trim();
 }
 
+/** The median, and in brackets the range. */
+export function withRange(series: Series, unit = ''): string {
+  if (!series.every(Number.isFinite)) return 'failed';
+  const [low, high] = [figure(Math.min(...series)), figure(Math.max(...series))];
+  return figure(median(series), unit) + (low === high ? '' : ` (${low}–${high})`);
+}
+
+/** The ratio of the medians, and in brackets the range of the rounds' ratios. It is even if that includes 1. */
+export function ratio(series: Series, base: Series): string {
+  const ratios = series.map((value, round) => value / base[round]!);
+  if (!ratios.every(Number.isFinite)) return '';
+  const middle = (median(series) / median(base)).toFixed(2);
+  if (ratios.length === 1) return middle;
+  const [low, high] = [Math.min(...ratios).toFixed(2), Math.max(...ratios).toFixed(2)];
+  return `${Number(low) <= 1 && Number(high) >= 1 ? 'even' : middle} (${low}–${high})`;
+}
+
 export const markdownTable = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
   [head, head.map((_, i) => (i === 0 ? '---' : '--:')), ...rows]
     .map((cells) => `| ${cells.join(' | ')} |`)
     .join('\n');
 
-export const comparisonTable = (rows: readonly Comparison[], baseName = 'etcd'): string =>
+/** @param head the corner of the table, and the names of the systems */
+export const comparisonTable = (rows: readonly Comparison[], head = ['', 'etcd', 'EdgeStore']): string =>
   markdownTable(
-    ['', baseName, 'EdgeStore', 'ratio'],
-    rows.map(([title, base, ours, unit]) => {
-      const ratio = ours / base;
-      return [title, figure(base, unit), figure(ours, unit), Number.isFinite(ratio) ? ratio.toFixed(2) : ''];
-    }),
+    [...head, 'ratio'],
+    rows.map(([title, systems, unit]) => [
+      title,
+      ...systems.map((series) => withRange(series, unit)),
+      ratio(systems.at(-1)!, systems[0]!),
+    ]),
   );
 
 /** Replaces what a page has at the places that `text` names. */

@@ -1,6 +1,8 @@
 /** What the parts of `npm run bench` have in common. */
 import type { Launcher } from '../../support/member.ts';
 
+export const QUORUM_GROUP = ['--group=a', '--without-quorum=stop'];
+
 export interface BenchOptions {
   readonly etcd: Launcher;
   readonly edgestore: Launcher;

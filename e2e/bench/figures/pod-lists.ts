@@ -1,11 +1,10 @@
 /** What a paged list of realistic pods costs one member. */
-import type { Launcher } from '../../support/member.ts';
-import { median } from '../table.ts';
 import { inParallel } from '../traffic/apiserver.ts';
 import { Pod, PODS, Stage } from '../traffic/pods.ts';
 import { times } from '../traffic/template.ts';
-import { startTestbed } from '../traffic/testbed.ts';
-import { comparisonTable, figure } from './pages.ts';
+import { startTestbed, type Testbed } from '../traffic/testbed.ts';
+import { inTurns, oneByOne } from './method.ts';
+import { comparisonTable, figure, type Comparison } from './pages.ts';
 import type { BenchOptions, Findings } from './part.ts';
 
 const POD_COUNTS = [10_000, 100_000];
@@ -14,42 +13,35 @@ const PAGE_SIZES = [500, 10_000];
 /** Short lists are repeated, because the kernel counts CPU time in steps of 10 ms. */
 const PODS_PER_ROUND = 50_000;
 
-/** @returns milliseconds of CPU time for a list, for each count and each size of pages */
-async function measure(launcher: Launcher, { rounds, scaled }: BenchOptions): Promise<number[]> {
-  await using bed = await startTestbed(launcher, { members: 1 });
-  const server = bed.apiservers[0]!;
+export async function podLists({ etcd, edgestore, rounds, scaled }: BenchOptions): Promise<Findings> {
+  await using stack = new AsyncDisposableStack();
+  const beds = await oneByOne([etcd, edgestore], async (launcher) =>
+    stack.use(await startTestbed(launcher, { members: 1 })),
+  );
   let pods = 0;
-  async function round(pageSize: number): Promise<number> {
+  async function listCpuMs(bed: Testbed, pageSize: number): Promise<number> {
     const [lists, before] = [Math.ceil(scaled(PODS_PER_ROUND) / pods), bed.cpuSeconds()];
     for (let list = 0; list < lists; list++) {
-      const listed = await server.clientFor(PODS).list(PODS, pageSize);
-      if (listed !== pods) throw new Error(`${launcher.kind} has listed ${listed} of ${pods} pods`);
+      const listed = await bed.apiservers[0]!.clientFor(PODS).list(PODS, pageSize);
+      if (listed !== pods) throw new Error(`a list had ${listed} of ${pods} pods`);
     }
     return (1_000 * (bed.cpuSeconds() - before)) / lists;
   }
-  const medians: number[] = [];
+  const rows: Comparison[] = [];
   for (const count of POD_COUNTS.map(scaled)) {
     const ids = times(count - pods, (i) => pods + i);
-    await inParallel(ids, (id) => {
-      const pod = new Pod(id, Stage.ready);
-      return server.write(pod, pod.value());
-    });
     pods = count;
-    await round(PAGE_SIZES[0]!);
-    for (const pageSize of PAGE_SIZES) {
-      const costs: number[] = [];
-      while (costs.length < rounds) costs.push(await round(pageSize));
-      medians.push(median(costs));
+    for (const bed of beds) {
+      await inParallel(ids, (id) => {
+        const pod = new Pod(id, Stage.ready);
+        return bed.apiservers[0]!.write(pod, pod.value());
+      });
+      await listCpuMs(bed, PAGE_SIZES[0]!);
+    }
+    for (const size of PAGE_SIZES) {
+      const costs = await inTurns(beds, rounds, (bed) => listCpuMs(bed, size));
+      rows.push([`${figure(count)} pods in pages of ${figure(size)}`, costs, 'ms']);
     }
   }
-  return medians;
-}
-
-export async function podLists(options: BenchOptions): Promise<Findings> {
-  const [theirs, ours] = [await measure(options.etcd, options), await measure(options.edgestore, options)];
-  const titles = POD_COUNTS.flatMap((count) =>
-    PAGE_SIZES.map((size) => `${figure(options.scaled(count))} pods in pages of ${figure(size)}`),
-  );
-  const table = comparisonTable(titles.map((title, i) => [title, theirs[i]!, ours[i]!, 'ms']));
-  return { text: { 'pod-lists': table } };
+  return { text: { 'pod-lists': comparisonTable(rows) } };
 }

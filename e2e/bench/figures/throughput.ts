@@ -2,7 +2,7 @@
 import type { Launcher } from '../../support/member.ts';
 import { CASES, SETUPS, type BenchCase } from '../cases.ts';
 import { runRound, type Sample } from '../round.ts';
-import { median } from '../table.ts';
+import { inTurns } from './method.ts';
 import { comparisonTable, figure, type Comparison } from './pages.ts';
 import { progress, type BenchOptions, type Findings } from './part.ts';
 import { timesToAllWatchers } from './watchers.ts';
@@ -51,11 +51,14 @@ const ROWS: readonly Row[] = [
   ['events/s, 1,000 watchers of one key', '1', 'watch', 'opsPerSecond'],
 ];
 
-async function fanOut({ etcd, edgestore, scaled }: BenchOptions): Promise<Comparison> {
+async function fanOut({ etcd, edgestore, rounds, scaled }: BenchOptions): Promise<Comparison> {
   const watchers = scaled(WATCHERS);
-  const [theirs = NaN] = await timesToAllWatchers(etcd, [watchers]);
-  const [ours = NaN] = await timesToAllWatchers(edgestore, [watchers]);
-  return [`until ${figure(watchers)} watchers have an event`, theirs, ours, 'ms'];
+  const times = await inTurns(
+    [etcd, edgestore],
+    rounds,
+    async (launcher) => (await timesToAllWatchers(launcher, [watchers]))[0]!,
+  );
+  return [`until ${figure(watchers)} watchers have an event`, times, 'ms'];
 }
 
 export async function throughput(options: BenchOptions): Promise<Findings> {
@@ -71,19 +74,15 @@ export async function throughput(options: BenchOptions): Promise<Findings> {
     if (loads.length === 0) continue;
     const warmUp = loads.flatMap((load) => casesOf(load.warmUp));
     const measured = loads.flatMap((load) => casesOf(load.measured));
-    // Several members take long to start and to warm up, so one cluster serves all their rounds.
-    const [clusters, repetitions] = setup.members === 1 ? [rounds, 1] : [1, rounds];
-    const cases = Array.from({ length: repetitions }, () => measured).flat();
-    for (let cluster = 0; cluster < clusters; cluster++)
-      for (const [launcher, own] of samples) {
-        if (launcher === earlier && setup.members > 1) continue;
-        await runRound(launcher, setup, warmUp, cases, 1, (sample) => {
-          own.push(sample);
-          const name = launcher === earlier ? 'earlier' : launcher.kind;
-          const result = `${figure(sample.opsPerSecond)}/s, p99 ${figure(sample.p99Ms, 'ms')}`;
-          progress(`${name}, setup ${setup.id}, ${sample.measured.id}: ${result}`);
-        });
-      }
+    const launchers = [...samples.keys()].filter((launcher) => launcher !== earlier || setup.members === 1);
+    await inTurns(launchers, rounds, (launcher) =>
+      runRound(launcher, setup, warmUp, measured, 1, (sample) => {
+        samples.get(launcher)!.push(sample);
+        const name = launcher === earlier ? 'earlier' : launcher.kind;
+        const result = `${figure(sample.opsPerSecond)}/s, p99 ${figure(sample.p99Ms, 'ms')}`;
+        progress(`${name}, setup ${setup.id}, ${sample.measured.id}: ${result}`);
+      }),
+    );
   }
 
   const valuesOf = (launcher: Launcher, [, setupId, id, value]: Row): number[] =>
@@ -96,14 +95,16 @@ export async function throughput(options: BenchOptions): Promise<Findings> {
       .filter((row) => valuesOf(base, row).length > 0)
       .map((row) => {
         const unit = row[3] === 'p99Ms' ? 'ms' : '';
-        return [row[0], median(valuesOf(base, row)), median(valuesOf(edgestore, row)), unit];
+        return [row[0], [valuesOf(base, row), valuesOf(edgestore, row)], unit];
       });
   const fanOuts = wants('watchers') ? [await fanOut(options)] : [];
   const ofOneMember = ROWS.filter(([, setup]) => setup === '1');
   return {
     text: {
       throughput: comparisonTable([...compare(etcd, ROWS), ...fanOuts]),
-      ...(earlier === null ? {} : { earlier: comparisonTable(compare(earlier, ofOneMember), 'earlier') }),
+      ...(earlier === null
+        ? {}
+        : { earlier: comparisonTable(compare(earlier, ofOneMember), ['', 'earlier', 'EdgeStore']) }),
     },
   };
 }

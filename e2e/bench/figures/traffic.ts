@@ -1,35 +1,37 @@
 /** The main benchmark: what Kubernetes sends (traffic/), for one member, three independent ones, and a group. */
 import type { Launcher } from '../../support/member.ts';
 import { Load } from '../traffic/load.ts';
-import { startTestbed } from '../traffic/testbed.ts';
-import { figure, markdownTable } from './pages.ts';
-import { progress, type BenchOptions, type Findings } from './part.ts';
+import { startTestbed, type Testbed } from '../traffic/testbed.ts';
+import { inTurns, oneByOne, seriesOf, type Series } from './method.ts';
+import { figure, markdownTable, ratio, withRange } from './pages.ts';
+import { progress, QUORUM_GROUP, type BenchOptions, type Findings } from './part.ts';
 
 /** Until then V8 still compiles, and the logs are not collected yet. */
-const WARM_UP_WRITES = 20_000;
-const FULL_WRITES = 20_000;
-/** Enough for a compaction, a list and a checkpoint. */
-const STEADY_WRITES = 5_000;
+const WARM_UP_WRITES = 15_000;
+/** In each round. */
+const FULL_WRITES = 5_000;
+const STEADY_WRITES = 1_200;
 const STEADY_PER_SECOND = 200;
 
-const SHAPES = [
-  { step: 'traffic-1', title: 'one member', members: 1, flags: [] },
-  { step: 'traffic-3', title: 'three independent', members: 3, flags: [] },
-  {
-    step: 'traffic-group',
-    title: 'a group of three',
-    members: 3,
-    flags: ['--group=a', '--without-quorum=stop'],
-  },
-] as const;
-export const TRAFFIC_STEPS = SHAPES.map(({ step }) => step);
+interface System {
+  readonly name: string;
+  readonly launcher: Launcher | 'kine';
+  readonly flags?: readonly string[];
+  readonly isIndependent?: boolean;
+}
 
-type Cost =
-  'perSecond' | 'cpuUs' | 'writeMs' | 'eventMs' | 'peerBytes' | 'diskBytes' | 'peakMiB' | 'valueBytes';
-type Phase = Readonly<Record<Cost, number>>;
-type Costs = Readonly<Record<'full' | 'steady', Phase>>;
+type Cost = 'perSecond' | 'cpuUs' | 'writeMs' | 'eventMs' | 'peerBytes' | 'diskBytes' | 'peakMiB';
+type Costs = Readonly<Record<Cost, number>>;
 
-type Row = readonly [title: string, phase: keyof Costs, cost: Cost, unit?: string];
+/** What a system has cost in each round. */
+interface Column {
+  readonly name: string;
+  readonly full: readonly Costs[];
+  readonly steady: readonly Costs[];
+  readonly startSeconds: Series;
+}
+
+type Row = readonly [title: string, phase: 'full' | 'steady', cost: Cost, unit?: string];
 const MAIN_ROWS: readonly Row[] = [
   ['writes a second (more is better)', 'full', 'perSecond'],
   ['CPU time of all members for a write', 'full', 'cpuUs', 'µs'],
@@ -50,67 +52,102 @@ const ROWS: readonly Row[] = [
 const p99 = (values: readonly number[]): number =>
   Float64Array.from(values).sort()[Math.floor(0.99 * values.length)]!;
 
-export async function measureTraffic(
-  launcher: Launcher,
-  members: number,
-  flags: readonly string[],
-  scaled: BenchOptions['scaled'],
-): Promise<Costs> {
-  await using bed = await startTestbed(launcher, { members, flags, ownDisks: true });
-  const load = new Load(bed.apiservers, launcher.kind === 'etcd' || flags.length > 0);
-  await load.prepare();
-  await load.run(scaled(WARM_UP_WRITES));
-  async function phase(writes: number, perSecond?: number): Promise<Phase> {
-    const [disk, peers, cpu, startMs] = [
-      await bed.diskBytes(),
-      bed.peerBytes(),
-      bed.cpuSeconds(),
-      performance.now(),
-    ];
-    const running = load.run(writes, perSecond);
-    const peakMiB = await bed.peakMiB(() => running);
-    const { writeMs, eventMs, valueBytes } = await running;
-    return {
-      perSecond: (1_000 * writes) / (performance.now() - startMs),
-      cpuUs: (1e6 * (bed.cpuSeconds() - cpu)) / writes,
-      writeMs: p99(writeMs),
-      eventMs: p99(eventMs),
-      peerBytes: (bed.peerBytes() - peers) / writes,
-      diskBytes: ((await bed.diskBytes()) - disk) / writes,
-      valueBytes: valueBytes / writes,
-      peakMiB,
-    };
-  }
-  const full = await phase(scaled(FULL_WRITES));
-  progress(
-    `${[launcher.kind, ...flags].join(' ')}, ${members} members: ${figure(full.perSecond)} writes/s of ${figure(full.valueBytes, 'bytes')}`,
-  );
-  return { full, steady: await phase(scaled(STEADY_WRITES), STEADY_PER_SECOND) };
+async function measure(bed: Testbed, load: Load, writes: number, perSecond?: number): Promise<Costs> {
+  const [disk, peers, cpu, startMs] = [
+    await bed.diskBytes(),
+    bed.peerBytes(),
+    bed.cpuSeconds(),
+    performance.now(),
+  ];
+  const running = load.run(writes, perSecond);
+  const peakMiB = await bed.peakMiB(() => running);
+  const { writeMs, eventMs } = await running;
+  return {
+    perSecond: (1_000 * writes) / (performance.now() - startMs),
+    cpuUs: (1e6 * (bed.cpuSeconds() - cpu)) / writes,
+    writeMs: p99(writeMs),
+    eventMs: p99(eventMs),
+    peerBytes: (bed.peerBytes() - peers) / writes,
+    diskBytes: ((await bed.diskBytes()) - disk) / writes,
+    peakMiB,
+  };
 }
 
-export async function traffic({ etcd, edgestore, scaled, wants }: BenchOptions): Promise<Findings> {
-  const ofEtcd = new Map<number, Costs>();
-  const columns: { title: string; theirs: Costs; ours: Costs }[] = [];
-  for (const { title, members, flags } of SHAPES.filter(({ step }) => wants(step))) {
-    if (!ofEtcd.has(members)) ofEtcd.set(members, await measureTraffic(etcd, members, [], scaled));
-    columns.push({
+async function compare(
+  systems: readonly System[],
+  members: number,
+  { rounds, scaled }: BenchOptions,
+): Promise<Column[]> {
+  await using stack = new AsyncDisposableStack();
+  const running = await oneByOne(systems, async ({ name, launcher, flags = [], isIndependent }) => {
+    const bed = stack.use(await startTestbed(launcher, { members, flags, ownDisks: true }));
+    const load = new Load(bed.apiservers, !isIndependent);
+    await load.prepare();
+    await load.run(scaled(WARM_UP_WRITES));
+    return { name, bed, load };
+  });
+  const results = await inTurns(running, rounds, async ({ name, bed, load }) => {
+    const steady = await measure(bed, load, scaled(STEADY_WRITES), STEADY_PER_SECOND);
+    const full = await measure(bed, load, scaled(FULL_WRITES));
+    progress(`${name}, ${members} members: ${figure(full.perSecond)} writes/s`);
+    return { steady, full };
+  });
+  const starts = await inTurns(running, members === 1 ? rounds : 0, ({ bed }) => bed.restartSeconds());
+  return systems.map(({ name }, i) => ({
+    name,
+    full: results[i]!.map(({ full }) => full),
+    steady: results[i]!.map(({ steady }) => steady),
+    startSeconds: starts[i]!,
+  }));
+}
+
+/** etcd's figures, and the ratios of the others to them. */
+function table(corner: string, [etcd, ...others]: readonly Column[]): string {
+  const row = (title: string, of: (column: Column) => Series, unit?: string): string[][] =>
+    of(etcd!).every((value) => value === 0)
+      ? []
+      : [[title, withRange(of(etcd!), unit), ...others.map((other) => ratio(of(other), of(etcd!)))]];
+  return markdownTable(
+    [corner, 'etcd', ...others.map(({ name }) => `${name} ÷ etcd`)],
+    [
+      ...ROWS.flatMap(([title, phase, cost, unit]) =>
+        row(title, (column) => seriesOf(column[phase], cost), unit),
+      ),
+      ...row('start after `kill -9`', ({ startSeconds }) => startSeconds, 's'),
+    ],
+  );
+}
+
+export const TRAFFIC_STEPS = ['traffic-1', 'traffic-kine', 'traffic-3', 'traffic-group'];
+
+export async function traffic(options: BenchOptions): Promise<Findings> {
+  const { etcd, edgestore, wants } = options;
+  const besideEtcd = async (members: number, byStep: Record<string, System>): Promise<Column[]> => {
+    const systems = Object.entries(byStep).flatMap(([step, system]) => (wants(step) ? [system] : []));
+    return systems.length === 0
+      ? []
+      : compare([{ name: 'etcd', launcher: etcd }, ...systems], members, options);
+  };
+  const sizes = Object.entries({
+    'one member': await besideEtcd(1, {
+      'traffic-kine': { name: 'kine', launcher: 'kine' },
+      'traffic-1': { name: 'EdgeStore', launcher: edgestore },
+    }),
+    'three members': await besideEtcd(3, {
+      'traffic-3': { name: 'independent', launcher: edgestore, isIndependent: true },
+      'traffic-group': { name: 'quorum group', launcher: edgestore, flags: QUORUM_GROUP },
+    }),
+  }).filter(([, columns]) => columns.length > 0);
+  const pairs = sizes.flatMap(([size, [base, ...others]]) =>
+    others.map((other) => ({ size, base: base!, other })),
+  );
+  const short = markdownTable(
+    ['÷ etcd', ...pairs.map(({ size, other }) => `${size}, ${other.name}`)],
+    MAIN_ROWS.map(([title, phase, cost]) => [
       title,
-      theirs: ofEtcd.get(members)!,
-      ours: await measureTraffic(edgestore, members, flags, scaled),
-    });
-  }
-  const table = (rows: readonly Row[], withValues: boolean): string =>
-    markdownTable(
-      ['EdgeStore ÷ etcd', ...columns.map(({ title }) => title)],
-      rows.map(([title, phase, cost, unit]) => [
-        title,
-        ...columns.map((column) => {
-          const [ours, theirs] = [column.ours[phase][cost], column.theirs[phase][cost]];
-          if (theirs === 0) return '';
-          const ratio = (ours / theirs).toFixed(2);
-          return withValues ? `${figure(ours)} ÷ ${figure(theirs, unit)} = **${ratio}**` : ratio;
-        }),
-      ]),
-    );
-  return { text: { traffic: table(ROWS, true), 'traffic-short': table(MAIN_ROWS, false) } };
+      ...pairs.map(({ base, other }) => ratio(seriesOf(other[phase], cost), seriesOf(base[phase], cost))),
+    ]),
+  );
+  const tables = sizes.map(([size, columns]) => table(size, columns));
+  return { text: { traffic: tables.join('\n\n'), 'traffic-short': short } };
 }

@@ -4,10 +4,8 @@ import { LOCAL_KEYS } from '../../../datastore/cli/site/programs.ts';
 import { edgestoreLauncher } from '../../support/edgestore.ts';
 import { etcdLauncher } from '../../support/etcd.ts';
 import { Cluster, type Launcher } from '../../support/member.ts';
-import { freePort, LOOPBACK } from '../../support/ports.ts';
-import { Program } from '../../support/process.ts';
 import { TempDir } from '../../support/temp.ts';
-import { tool } from '../../tools/tools.ts';
+import { createKine, type Synchronous } from '../kine.ts';
 import { Device } from './device.ts';
 
 export interface Server {
@@ -47,30 +45,12 @@ export const edgestore = (flags: readonly string[] = [], launcher = edgestoreLau
     ...flags,
   ]);
 
-/** @param synchronous of SQLite. With NORMAL, which is kine's default, a commit does not flush */
 export const kine =
-  (synchronous: 'NORMAL' | 'FULL'): StartStore =>
+  (synchronous: Synchronous): StartStore =>
   async (stack) => {
-    const dir = stack.use(TempDir.create('flash'));
-    const dataDir = dir.join('kine.data');
+    const store = await createKine({ dir: stack.use(TempDir.create('flash')) }, synchronous);
+    const { endpoint, dataDir } = store.members[0]!;
     const device = stack.use(new Device(dataDir));
-    const endpoint = `http://${LOOPBACK}:${await freePort()}`;
-    // The other parameters are kine's defaults.
-    const parameters =
-      `_journal_mode=WAL&_busy_timeout=30000&_synchronous=${synchronous}` +
-      '&_txlock=immediate&_stmt_cache_size=20&cache=shared';
-    const program = new Program({
-      name: 'kine',
-      command: tool('kine'),
-      args: [
-        `--endpoint=sqlite://${dataDir}/state.db?${parameters}`,
-        `--listen-address=${new URL(endpoint).host}`,
-        '--metrics-bind-address=0',
-      ],
-      logFile: dir.join('kine.log'),
-    });
-    stack.defer(async () => void (await program.stop()));
-    program.start();
-    await program.waitForLine('Kine available at');
+    await stack.use(store).start();
     return [{ endpoint, device, snapshots: () => Promise.resolve(0) }];
   };

@@ -14,7 +14,7 @@ const RELEASE_COUNT = 300;
 /** The shares of the updates that follow a linearizable get, and that start from an outdated cache. */
 const GET_SHARE = 0.2;
 const STALE_SHARE = 0.02;
-/** So many writes bring one compaction and one list of all pods. */
+/** So many writes bring one compaction and one list of all pods. A shorter run has them, too. */
 const PERIOD_WRITES = 5_000;
 
 interface Writer {
@@ -88,9 +88,10 @@ export class Load {
     this.#sent.clear();
     let dueMs = performance.now();
     let begun = 0;
+    const maintainsAt = Math.ceil(Math.min(writes, PERIOD_WRITES) / 2);
     await this.#withAllWriters(async (writer) => {
       while (begun < writes) {
-        if (++begun % PERIOD_WRITES === PERIOD_WRITES / 2) await this.#maintain(writer.server);
+        if (++begun % PERIOD_WRITES === maintainsAt) await this.#maintain(writer.server);
         dueMs -= (1_000 * Math.log(1 - this.#random.float())) / perSecond;
         const waitMs = dueMs - performance.now();
         if (waitMs > 0) await sleep(waitMs);
@@ -111,7 +112,7 @@ export class Load {
           'a watcher has the last write',
           120,
           async () => {
-            const kv = await other.clientFor(PODS).get(last.key, true);
+            const kv = await other.clientFor(PODS).get(last.key);
             return kv !== undefined && last.value().equals(kv.value) && other.podRevision >= kv.mod_revision;
           },
           10,
