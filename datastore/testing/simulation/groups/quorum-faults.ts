@@ -64,6 +64,21 @@ const WITNESS_STEPS = {
   disturbUplinks: ({ witness, random }) => void (witness.trouble = random.pick([0.1, 0.3, 0.6])),
   mendUplinks: ({ witness }) => witness.mend(),
   restoreWitness: ({ witness, random }) => witness.restore(random.pick(witness.backups)),
+  /** The write that adds a voter arrives only after its writer has lost that voter again, or has restarted. */
+  async delayAddition(world, machine) {
+    const { witness, random, plan } = world;
+    const held: NonNullable<typeof witness.held> = [];
+    cutOff(world, [machine]);
+    await world.sleep(1.2 * plan.electionTimeoutMs);
+    witness.held = held;
+    STEPS.heal(world);
+    for (let waits = 0; held.length === 0 && waits < 40; waits++) await world.sleep(50);
+    cutOff(world, [machine]);
+    if (held[0]?.writer.process && random.chance(0.5)) STEPS.reboot(world, held[0].writer);
+    await world.sleep(3_000);
+    witness.held = null;
+    for (const write of held) write.arrive();
+  },
   /** Interrupts the next change of the key, before its writer has heard of it. */
   async interruptWitness(world, machine) {
     const { witness, random } = world;

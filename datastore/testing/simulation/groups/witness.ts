@@ -17,6 +17,8 @@ export class SimWitness {
   delayMs = 50;
   /** If it is set, writes fail with this text. */
   refusal: string | null = null;
+  /** While this is set, writes do not arrive, but are collected here. */
+  held: { readonly writer: SimNode; arrive(): void }[] | null = null;
   /** Every state that the key has had, as backups would have it. */
   readonly backups: Stored[] = [null];
   #stored: Stored = null;
@@ -62,10 +64,12 @@ export class SimWitness {
       return {
         value: seen?.value ?? null,
         isIntact: (seen?.history ?? history) === history,
-        swap: (value) =>
-          this.refusal === null
-            ? this.#call(machine, process, () => write(value))
-            : Promise.reject(new Error(this.refusal)),
+        swap: async (value) => {
+          if (this.refusal !== null) throw new Error(this.refusal);
+          if (this.held === null) return this.#call(machine, process, () => write(value));
+          this.held.push({ writer: machine, arrive: () => write(value) });
+          throw new Error('the connection has broken');
+        },
       };
     };
     return {
