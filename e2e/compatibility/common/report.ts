@@ -20,9 +20,10 @@ With \`--update --report\`, they write this page.
     node e2e/compatibility/common/main.ts --target quorum
     node e2e/compatibility/common/main.ts --target quorum --package e2e
 
-With \`--target edgestore\` the replicas have no group, and \`--target etcd\` tests etcd itself.
+With \`--target edgestore\` the replicas have no group, and \`--target etcd\` tests etcd itself. One test adds
+a member at an outside address, so it runs only in a network namespace that has nothing but loopback.
 
-| package | server | pass | fail | left out | skipped by the suite | not yet run |
+| package | server | pass | fail | left out | skipped by the suite | no result |
 | --- | --- | --: | --: | --: | --: | --: |
 ${packages.flatMap(countRows).join('\n')}
 
@@ -72,9 +73,7 @@ function coverage(tests: TestPackage): string[] {
   const { quorum = {}, edgestore } = readExpected(tests);
   if (testsOf(edgestore).every((name) => name in quorum)) return [];
   const passed = testsOf(quorum).filter((name) => statusOf(quorum, name) === 'pass');
-  return [
-    `Only a part of \`${tests.name}\` has run on quorum groups. These tests pass: ${passed.join(', ')}.\n\n`,
-  ];
+  return [`In \`${tests.name}\`, these tests pass: ${passed.join(', ')}.\n\n`];
 }
 
 /** A row for each server that the package has results of. It counts tests, not their cases. */
