@@ -88,7 +88,8 @@ async function* millionRound(launcher: Launcher, options: BenchOptions): AsyncGe
 /** Each round has a new store, because the memory of a process depends on all that it has done. */
 async function compare(round: typeof footprintRound, options: BenchOptions): Promise<string> {
   const results = await inTurns([options.etcd, options.edgestore], options.rounds, async (launcher) => {
-    const findings = await Array.fromAsync(round(launcher, options));
+    const findings = [];
+    for await (const finding of round(launcher, options)) findings.push(finding);
     for (const [title, value, unit] of findings)
       progress(`${launcher.kind}, ${title}: ${figure(value, unit)}`);
     return findings;
