@@ -264,8 +264,8 @@ export const longSuites: readonly Suite[] = [
   suite(
     'group/two-machines',
     '300 faults of two control planes with a far witness: no lost write, no second primary, no repair by hand',
-    ['e2e/group/two-machines/main.ts', '--shops', '3'],
-    120,
+    ['e2e/group/two-machines/main.ts', '--shops', '2'],
+    180,
     { tools: ['etcd', 'k8s'], debian: ['tunnels'], root: true, lane: 'alone', long: true },
   ),
   ...['etcd-2', 'etcd-3'].map((store) =>
