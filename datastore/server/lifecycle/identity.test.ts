@@ -95,9 +95,9 @@ test('a replica that dies before its identity is durable asks with the same inca
   await clock.run(100);
   disk.powerLoss();
   answers.push('joined');
-  const { incarnation } = await clock.wait(start(), 60_000);
+  const { incarnation, membership } = await clock.wait(start(), 60_000);
   expect([asked.length, new Set(asked)]).toEqual([2, new Set([incarnation])]);
-  await clock.wait(identified(null, logId(1, incarnation)), 1_000);
+  await clock.wait(identified(membership, logId(1, incarnation)), 1_000);
   expect(await disk.list('data')).toEqual([]);
 });
 

@@ -16,7 +16,7 @@ import { isUnfounded, type SavedMembership } from '../../replication/membership/
 import { incarnationOf, slotOf, type LogId } from '../../replication/types.ts';
 import type { Identified } from '../../store/types.ts';
 import { withRegisteredCluster, type DiscoveryService } from './discovery-service.ts';
-import { forgetRequestedIncarnation, joinCluster } from './join-cluster.ts';
+import { forgetRequestedIncarnation, hasAskedToJoin, joinCluster } from './join-cluster.ts';
 import { createMarker } from './marker-file.ts';
 import { forgetOriginToJoin, originToJoin, UNCHECKED_MARKER } from './restored-directory.ts';
 import { findRestoredStore, namesPeers } from './restored-peers.ts';
@@ -69,7 +69,10 @@ export function identify(
     return fromCluster(settings, host, log, discovery, initial, incarnation);
   };
   return async (onDisk, recovered) => {
-    const { self, ...rest } = await find(onDisk, recovered);
+    // The journal gets the log before the membership. A replica that has crashed between the two must ask again,
+    // because the flags of a joiner describe another cluster.
+    const asksAgain = onDisk === null && recovered !== null && (await hasAskedToJoin(host, given.dataDir));
+    const { self, ...rest } = await find(onDisk, asksAgain ? null : recovered);
     if (self.name === given.name) return { self, ...rest };
     log.warn('the peers know this member by another name than --name', {
       name: given.name,

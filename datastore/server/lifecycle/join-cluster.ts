@@ -49,6 +49,9 @@ export const isJoinMarker = (name: string): boolean => MARKER.test(name);
 const markers = async ({ disk }: Host, dataDir: string): Promise<string[]> =>
   (await disk.list(dataDir)).filter(isJoinMarker).sort();
 
+export const hasAskedToJoin = async (host: Host, dataDir: string): Promise<boolean> =>
+  (await markers(host, dataDir)).length > 0;
+
 /** The incarnation to ask with. It is durable when the promise resolves. */
 async function requestedIncarnation(host: Host, dataDir: string): Promise<number> {
   const [marker] = await markers(host, dataDir);

@@ -100,3 +100,15 @@ test.each(['primary', 'follower'])('a group takes writes while the disk of a %s 
     expect(await scene.get(full, 'k')).toBe('while full');
   })(),
 );
+
+test.each([1, 2, 3])('a new member that crashes in write %d of its journal still joins this store', (fatal) =>
+  inGroup({ quorum: 'at once' }, async (scene) => {
+    const joiner = scene.world.addAt(scene.primary.site, true);
+    let writes = 0;
+    joiner.isGrouped = true;
+    joiner.diskFault = (kind) => (kind === 'writeDurable' && ++writes === fatal ? 'crash' : undefined);
+    scene.start(joiner);
+    await scene.expectOneHistory();
+    expect(joiner.process.number).toBe(2);
+  })(),
+);
