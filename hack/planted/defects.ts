@@ -27,6 +27,12 @@ const FLEET_SIMULATION = 'datastore/fleet/simulation.random.test.ts';
 
 export const plantedDefects: readonly PlantedDefect[] = [
   {
+    name: 'witness: a restored key counts',
+    file: 'datastore/group/witness/value.ts',
+    edit: ['isIntact && value.epoch', 'value.epoch'],
+    test: ['datastore/group/witness/witness.test.ts', 'a stale machine waits for the other one'],
+  },
+  {
     name: 'a replay forgets a tail that was discarded before',
     file: 'datastore/store/tails.ts',
     edit: ['this.#cut(note.after, at)', 'this.#cut(note.after, 0)'],

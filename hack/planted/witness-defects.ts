@@ -71,9 +71,4 @@ export const witnessDefects: readonly Defect[] = [
     file: 'datastore/group/router.ts',
     edit: ['(primary.confirmsFirst) await primary.confirmation()', '(primary.confirmsFirst) break'],
   },
-  {
-    name: 'witness: a restored key counts',
-    file: 'datastore/group/witness/value.ts',
-    edit: ['isIntact && value.epoch', 'value.epoch'],
-  },
 ];
