@@ -626,7 +626,9 @@ describe('a group', () => {
     const text = textOf(await unchangedMachine(...WITH_USER, `--layout=${layout}`));
     expect(text).toContain('--without-quorum=stop');
     expect(text).toContain(`--witness-password-file=/${PASSWORD}`);
-    expect(text).not.toMatch(/local-keys|strided|toleration|statefulset-c|unhealthy-zone|port-range|egress-|\.0\/19/);
+    expect(text).not.toMatch(
+      /local-keys|strided|toleration|statefulset-c|unhealthy-zone|port-range|egress-|\.0\/19/,
+    );
   });
 
   test('the second machine gets the witness and its password', async () => {
@@ -634,7 +636,8 @@ describe('a group', () => {
     const { line } = await a.invite();
     expect(await b.run('join', line, ...AS_B, '--dry-run')).not.toContain('s3cret');
     await b.run('join', line, ...AS_B);
-    const ofWitness = (machine: TestMachine): string[] => replicaFlags(machine.settings()).filter((flag) => flag.startsWith('--witness'));
+    const ofWitness = (machine: TestMachine): string[] =>
+      replicaFlags(machine.settings()).filter((flag) => flag.startsWith('--witness'));
     expect(ofWitness(b)).toEqual(ofWitness(a));
     expect(ofWitness(b)).toContain(`--witness-key=/edgestore/witness/shop/${a.settings().cluster}`);
     expect(b.files()[PASSWORD]).toBe('#s3cret $HOME\n');
@@ -647,7 +650,9 @@ describe('a group', () => {
     await a.run('apply', '--new-keys');
     expect(a.files()[PASSWORD]).toContain('s3cret');
     a.write('other', 'changed');
-    expect(await a.run('apply', `--witness-password-file=${a.path('other')}`, '--dry-run')).not.toContain('  changed');
+    expect(await a.run('apply', `--witness-password-file=${a.path('other')}`, '--dry-run')).not.toContain(
+      '  changed',
+    );
     await a.run('apply', `--witness-password-file=${a.path('other')}`);
     expect(a.files()[PASSWORD]).toBe('changed');
     await a.run('apply', '--witness=');
@@ -664,7 +669,9 @@ describe('a group', () => {
     }
     const k3s = await TestMachine.first(...WITH_USER, '--layout=k3s');
     await k3s.run('apply', '--shared-address=api.shop.example');
-    expect(load(k3s.files()['etc/rancher/k3s/config.yaml.d/50-edgestore.yaml'])['tls-san+']).toContain('api.shop.example');
+    expect(load(k3s.files()['etc/rancher/k3s/config.yaml.d/50-edgestore.yaml'])['tls-san+']).toContain(
+      'api.shop.example',
+    );
   });
 
   test.each([
@@ -707,11 +714,20 @@ describe('a group', () => {
     ['three, of which one is down', ['primary', 'follower', null], undefined, 'c'],
     ['three, of which one is copying', ['primary', 'follower', 'copying'], undefined, 'c'],
   ])('may lose only a machine that its quorum does not need: %s', (_, roles, witness, expected) => {
-    const members = roles.map((role, slot) => ({ name: 'abc'[slot], slot, role, inReach: role !== null, connected: role !== null, peerURLs: [] }));
+    const members = roles.map((role, slot) => ({
+      name: 'abc'[slot],
+      slot,
+      role,
+      inReach: role !== null,
+      connected: role !== null,
+      peerURLs: [],
+    }));
     const voters = members.map(({ name }) => name);
     const group = { kind: 'quorum', primary: roles[0] === 'primary' ? 'a' : null, members, voters, witness };
     const replica = { serving: true, alarms: [], peers: [], configuration: { members }, group };
     const failing = new Map(voters.map((name) => [name, []]));
-    expect(voters.filter((name) => reasonToKeep(name, 'a', replica, failing) === null).join('')).toBe(expected);
+    expect(voters.filter((name) => reasonToKeep(name, 'a', replica, failing) === null).join('')).toBe(
+      expected,
+    );
   });
 });
