@@ -12,6 +12,7 @@ export interface WitnessFacts {
   readonly partner: Partner;
   readonly told: Body<'witnessed'> | null;
   readonly isAlone: boolean;
+  readonly isClaiming: boolean;
 }
 
 const VERDICTS = {
@@ -61,6 +62,7 @@ function voterProblem({ store, roster }: GroupParts, facts: WitnessFacts, inSync
   const name = roster.namesOf([partner.voter]).join();
   if (!store.disk.isWritable) return "this replica's disk is full";
   if (!partner.keepsUp) return `this replica and ${name} do not confirm each other's writes`;
+  if (facts.isClaiming) return 'this replica has asked the witness to let it go on alone';
   const { id, epoch } = verdict!.value!;
   return told?.id === id && told.epoch === epoch
     ? null

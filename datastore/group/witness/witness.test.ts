@@ -293,3 +293,41 @@ test(
     expect(learners.map(({ status }) => status.witness)).toEqual([undefined]);
   }),
 );
+
+describe('a claim that is no longer needed', () => {
+  /** The claims of a short cut have not arrived when the two machines work together again. */
+  const afterCut = (play) =>
+    inPair(async (scene, pair) => {
+      const claims = (pair.witness.held = []);
+      scene.cutOff(pair.b);
+      await scene.until(() => new Set(claims.map(({ writer }) => writer)).size === 2);
+      scene.heal();
+      await expectWrites(scene, pair.b, 'v', 8 * TIMEOUT_MS);
+      pair.witness.held = null;
+      await play(scene, pair, claims);
+    });
+
+  test.each(['a', 'b'])('cannot stop the group when %s dies after the status has allowed that', (name) =>
+    afterCut(async (scene, pair, claims) => {
+      await scene.world.whole();
+      for (const claim of claims) if (claim.writer === pair[name]) claim.arrive();
+      scene.kill(pair[name], 'power');
+      await expectWrites(scene, name === 'a' ? pair.b : pair.a);
+    })(),
+  );
+
+  test(
+    'shows at both machines while its answer is under way',
+    inPair(async (scene, { a, b, witness }) => {
+      const before = witness.value;
+      witness.delayMs = 700;
+      a.process.scheduler.pause();
+      await scene.until(() => problemOf(b) !== null);
+      await scene.wait(20);
+      a.process.scheduler.resume();
+      await scene.until(() => witness.value !== before);
+      expect(problemOf(b)).toMatch('this replica has asked the witness to let it go on alone');
+      expect(problemOf(a)).not.toBeNull();
+    }),
+  );
+});

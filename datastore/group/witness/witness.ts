@@ -63,7 +63,8 @@ export class Witness {
     const { voters } = this.#parts.store.entries.lineage;
     if (voters.length === 2 && this.#partner.voter === undefined) return null;
     const [contact, verdict, partner] = [this.#contact, this.#verdict, this.#partner];
-    return witnessStatus(this.#parts, { contact, verdict, partner, told: this.#told, isAlone: this.isAlone });
+    const [told, isAlone, isClaiming] = [this.#told, this.isAlone, this.#isClaiming];
+    return witnessStatus(this.#parts, { contact, verdict, partner, told, isAlone, isClaiming });
   }
 
   stop(): void {
@@ -75,7 +76,8 @@ export class Witness {
     const { roster, mesh } = this.#parts;
     const slot = this.#id === 0 ? undefined : this.#partner.voter?.slot;
     if (slot === undefined || roster.get(slot)?.knowsWitnesses !== true) return;
-    const { id = 0, epoch = 0 } = this.#verdict?.value ?? {};
+    // A claim may have outdated the last reading.
+    const { id = 0, epoch = 0 } = (this.#isClaiming ? null : this.#verdict?.value) ?? {};
     mesh.send(slot, { type: 'witnessed', id, epoch });
   }
 
@@ -118,6 +120,11 @@ export class Witness {
     const id = (this.#newId = this.#drawId());
     this.#claim = this.hasClaim ? { id, epoch: 1, isGranted: true } : null;
     return { witness: id };
+  }
+
+  /** Whether a claim has been sent, and may still take effect. */
+  get #isClaiming(): boolean {
+    return this.#claim?.isGranted === false;
   }
 
   get #id(): number {
@@ -170,6 +177,9 @@ export class Witness {
         this.#claim = { id: next.id, epoch: next.epoch, isGranted: false };
         return contact.swap({ ...next, inSync: [disk] });
       }
+      // A claim that arrived late would shut the other voter out unnoticed. The next epoch defeats it.
+      if (this.#isClaiming && !this.#needsClaim && !namesOnly(value, disk))
+        return contact.swap({ ...next, inSync: value.inSync });
       if (namesOnly(value, disk) && partner.holdsAll && !this.#needsClaim) {
         // A claim that is given up while the witness is down would be missed at the next fault.
         if (idleTimeouts > 1) return contact.read();
