@@ -6,11 +6,13 @@
  */
 import { cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
-import { edgestoreLauncher } from '../support/edgestore.ts';
 import { etcdLauncher } from '../support/etcd.ts';
 import type { Launcher } from '../support/member.ts';
 import { writeReport } from '../support/reports.ts';
+import { TempDir } from '../support/temp.ts';
 import { CASES, CURVE, SETUPS, WARM_UP } from './cases.ts';
+import { inTurns } from './figures/method.ts';
+import { releaseLauncher } from './release-launcher.ts';
 import { runCurve, runRound, type Sample, type System } from './round.ts';
 import { curveTable, table } from './table.ts';
 
@@ -26,8 +28,6 @@ const { values: options } = parseArgs({
     help: { type: 'boolean', short: 'h', default: false },
   },
 });
-
-const launcherOf = (system: System): Launcher => (system === 'etcd' ? etcdLauncher() : edgestoreLauncher());
 
 function machine(): string {
   const cpu = `${cpus().length} × ${cpus()[0]?.model.trim() ?? 'unknown CPU'}`;
@@ -93,25 +93,16 @@ function report(samples: readonly Sample[], rounds: number, seconds: number): st
     '',
     'The table has the medians over all rounds. Only the ratios are meaningful. In brackets is the ' +
       'range of the',
-    'throughput ratio of neighbouring rounds.',
+    'rounds.',
     '',
     table(samples),
     '',
   ].join('\n');
 }
 
-async function curve(systems: readonly System[], rounds: number): Promise<void> {
-  const setup = SETUPS[0];
-  if (setup === undefined) throw new Error('SETUPS is empty');
-  const runs = new Map<System, number[][]>(systems.map((system) => [system, []]));
-  for (let round = 1; round <= rounds; round++) {
-    for (const [system, rows] of runs) {
-      const windows = await runCurve(launcherOf(system), setup);
-      rows.push(windows);
-      console.error(`round ${round} ${system}: ${windows.map((p50) => p50.toFixed(3)).join(' ')}`);
-    }
-  }
-  console.log(curveTable(runs, CURVE.measured.total));
+async function curve(launchers: readonly Launcher[], rounds: number): Promise<void> {
+  const runs = await inTurns(launchers, rounds, (launcher) => runCurve(launcher, SETUPS[0]!));
+  console.log(curveTable(new Map(launchers.map(({ kind }, i) => [kind, runs[i]!])), CURVE.measured.total));
 }
 
 async function main(): Promise<void> {
@@ -123,23 +114,18 @@ async function main(): Promise<void> {
   const rounds = Number(options.rounds);
   const scale = Number(options.scale);
   if (!(rounds >= 1 && scale > 0)) throw new Error('--rounds must be at least 1 and --scale above 0');
-  if (options.curve) return curve(systems, rounds);
+  await using dir = TempDir.create('bench-program');
+  const launchers = systems.map((system) => (system === 'etcd' ? etcdLauncher() : releaseLauncher(dir)));
+  if (options.curve) return curve(launchers, rounds);
   const samples: Sample[] = [];
   const started = Date.now();
-  for (let round = 1; round <= rounds; round++) {
-    for (const setup of setups) {
-      for (const system of systems) {
-        await runRound(launcherOf(system), setup, WARM_UP, cases, scale, (sample) => {
-          samples.push(sample);
-          console.error(
-            `round ${round} ${system} ${setup.id} ${sample.measured.id}: ` +
-              `${Math.round(sample.opsPerSecond)} ops/s, p50 ${sample.p50Ms.toFixed(2)} ms, p99 ` +
-              `${sample.p99Ms.toFixed(2)} ms`,
-          );
-        });
-      }
-    }
-  }
+  const record = (sample: Sample): void => {
+    samples.push(sample);
+    const { system, setup, measured, opsPerSecond } = sample;
+    console.error(`${system} ${setup.id} ${measured.id}: ${Math.round(opsPerSecond)} operations/s`);
+  };
+  for (const setup of setups)
+    await inTurns(launchers, rounds, (launcher) => runRound(launcher, setup, WARM_UP, cases, scale, record));
   console.log(table(samples));
   if (options.report) {
     const name = `bench-${new Date().toISOString().slice(0, 10)}.md`;

@@ -1,125 +1,24 @@
 /**
- * Measures the figures of docs/performance.md and of the README, beside etcd. Needs root, for hosts files,
- * loop devices and cgroups. figures/method.ts has the method.
+ * The benchmark. figures/method.ts has its method.
  *
- *   npm run bench -- [--only NAMES] [--rounds 3] [--scale 1] [--earlier CHECKOUT] [--profile DIR] [--write]
- *
- * --only     parts, or steps of them, with commas between; see PARTS. The optional ones run only if named
- * --scale    multiplies the numbers of operations, pods, watchers and objects, for a short trial
- * --earlier  also measures puts and ranges of the EdgeStore in that checkout, which has its node_modules
- * --profile  every replica that is stopped, and not killed, leaves a CPU profile in that directory
- * --write    puts the tables into the two pages, and the plots into docs/plots/ instead of dist/reports/
+ *   npm run bench -- [FLAGS]               the figures of the manual; figures/main.ts has the flags
+ *   npm run bench -- EXPERIMENT [FLAGS]    a part that takes longer, and has flags of its own
  */
-import { cpus, totalmem } from 'node:os';
-import { resolve } from 'node:path';
-import { parseArgs } from 'node:util';
-import { EDGESTORE_VERSION } from '../../datastore/config/version.ts';
-import { etcdLauncher } from '../support/etcd.ts';
-import { TempDir } from '../support/temp.ts';
-import { catchUp } from './figures/catch-up.ts';
-import { divided } from './figures/divided.ts';
-import { footprint, FOOTPRINT_STEPS, million } from './figures/footprint.ts';
-import { group, groupFar, groupSize } from './figures/group.ts';
-import { hardHeals, heal } from './figures/heal.ts';
-import { heartbeats } from './figures/heartbeats.ts';
-import { kubernetes } from './figures/kubernetes.ts';
-import { lists } from './figures/lists.ts';
-import { publish } from './figures/pages.ts';
-import type { Findings, Part } from './figures/part.ts';
-import { partition } from './figures/partition.ts';
-import { podLists } from './figures/pod-lists.ts';
-import { replicas } from './figures/replicas.ts';
-import { sizes } from './figures/sizes.ts';
-import { throughput, THROUGHPUT_STEPS } from './figures/throughput.ts';
-import { traffic, TRAFFIC_STEPS } from './figures/traffic.ts';
-import { releaseLauncher } from './release-launcher.ts';
-
-interface Entry {
-  readonly run: Part;
-  readonly steps?: readonly string[];
-  /** It is nearly idle and measures no times, so it runs beside the parts that follow. */
-  readonly isIdle?: boolean;
-  readonly isOptional?: boolean;
-}
-
-const PARTS: Readonly<Record<string, Entry>> = {
-  heartbeats: { run: heartbeats, isIdle: true },
-  traffic: { run: traffic, steps: TRAFFIC_STEPS },
-  'pod-lists': { run: podLists, isOptional: true },
-  group: { run: group },
-  'group-size': { run: groupSize },
-  'group-far': { run: groupFar },
-  sizes: { run: sizes },
-  heal: { run: heal },
-  partition: { run: partition },
-  kubernetes: { run: kubernetes },
-  footprint: { run: footprint, steps: FOOTPRINT_STEPS },
-  'catch-up': { run: catchUp },
-  throughput: { run: throughput, steps: THROUGHPUT_STEPS },
-  lists: { run: lists },
-  replicas: { run: replicas },
-  divided: { run: divided },
-  'hard-heals': { run: hardHeals, isOptional: true },
-  million: { run: million, isOptional: true },
+const EXPERIMENTS: Readonly<Record<string, () => Promise<unknown>>> = {
+  capacity: () => import('./capacity/main.ts'),
+  'cluster-size': () => import('./cluster-size/main.ts'),
+  flash: () => import('./flash/main.ts'),
+  fleet: () => import('./fleet/main.ts'),
+  'large-clusters': () => import('./large-clusters/main.ts'),
+  links: () => import('./links/main.ts'),
+  load: () => import('./load.ts'),
+  merge: () => import('./merge/main.ts'),
+  wan: () => import('./wan/main.ts'),
 };
 
-const { values } = parseArgs({
-  options: {
-    only: { type: 'string' },
-    rounds: { type: 'string', default: '3' },
-    scale: { type: 'string', default: '1' },
-    earlier: { type: 'string' },
-    profile: { type: 'string' },
-    write: { type: 'boolean', default: false },
-  },
-});
-const [rounds, scale] = [Number(values.rounds), Number(values.scale)];
-if (!(Number.isInteger(rounds) && rounds >= 1)) throw new Error('--rounds must be a whole number above 0');
-if (!(scale > 0)) throw new Error('--scale must be above 0');
-const entries = Object.entries(PARTS);
-const named =
-  values.only?.split(',') ?? entries.flatMap(([name, { isOptional }]) => (isOptional ? [] : name));
-const known = entries.flatMap(([name, { steps = [] }]) => [name, ...steps]);
-for (const name of named) {
-  if (!known.includes(name)) throw new Error(`unknown name '${name}'; --only takes: ${known.join(', ')}`);
-  // The steps of `traffic` are systems, and its tables are complete for those that they name.
-  if (values.write && !Object.hasOwn(PARTS, name) && !TRAFFIC_STEPS.includes(name))
-    throw new Error(`--write replaces whole tables, and '${name}' is only a step of a part`);
-}
-const wanted = new Set(named.flatMap((name) => [name, ...(PARTS[name]?.steps ?? [])]));
-const parts = entries.filter(([name, { steps = [] }]) => [name, ...steps].some((one) => wanted.has(one)));
-
-await using presentDir = TempDir.create('bench-program');
-await using earlierDir = TempDir.create('bench-earlier');
-const release = releaseLauncher(presentDir);
-const profiling =
-  values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(values.profile)}`];
-const options = {
-  etcd: etcdLauncher(),
-  edgestore: { ...release, args: [...profiling, ...release.args] },
-  earlier: values.earlier === undefined ? null : releaseLauncher(earlierDir, resolve(values.earlier)),
-  rounds,
-  scaled: (count: number): number => Math.max(1, Math.round(count * scale)),
-  wants: (step: string): boolean => wanted.has(step),
-};
-
-const cores = `${cpus().length} cores (${cpus()[0]!.model.trim()})`;
-const machine = `${cores} and ${Math.round(totalmem() / 2 ** 30)} GiB`;
-const trial =
-  scale === 1 && rounds >= 3 ? '' : ` **A short trial**: \`--rounds ${rounds} --scale ${scale}\`.`;
-const setting = `EdgeStore ${EDGESTORE_VERSION} beside etcd 3.7.3, on ${machine}.${trial}`;
-await publish({ text: { setting } }, values.write);
-
-/** A part that fails does not cost the figures of the others. */
-function report(name: string, error: unknown): null {
-  console.error(`the part '${name}' has failed:`, error);
-  process.exitCode = 1;
-  return null;
-}
-const idle: Promise<Findings | null>[] = [];
-for (const [name, { run, isIdle }] of parts) {
-  const findings = run(options).catch((error: unknown) => report(name, error));
-  if (isIdle) idle.push(findings);
-  else await publish((await findings) ?? { text: {} }, values.write);
-}
-for (const findings of idle) await publish((await findings) ?? { text: {} }, values.write);
+const name = process.argv[2];
+if (name === undefined || name.startsWith('-')) await import('./figures/main.ts');
+else if (Object.hasOwn(EXPERIMENTS, name)) {
+  process.argv.splice(2, 1);
+  await EXPERIMENTS[name]!();
+} else throw new Error(`unknown experiment '${name}'; there are: ${Object.keys(EXPERIMENTS).join(', ')}`);

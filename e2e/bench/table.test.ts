@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CASES, SETUPS, operations } from './cases.ts';
+import { median } from './figures/method.ts';
 import type { Sample, System } from './round.ts';
-import { curveTable, median, table } from './table.ts';
+import { curveTable, table } from './table.ts';
 
 function sample(system: System, opsPerSecond: number): Sample {
   const [setup, measured] = [SETUPS[0], CASES[0]];
@@ -24,11 +25,11 @@ test('the table has ratios of medians, and the range of neighbouring rounds', ()
     sample('etcd', 200),
     sample('edgestore', 200),
   ];
-  assert.match(table(samples), /\| 150\.0 \| 250\.0 \| \*\*1\.67\*\* \(1\.00–3\.00\) \|/);
+  assert.match(table(samples), /\| 150 \(100–200\) \| 250 \(200–300\) \| even \(1\.00–3\.00\) \|/);
 });
 
 test('the table has a dash for a system that was not measured', () => {
-  assert.match(table([sample('etcd', 100)]), /\| 100\.0 \| – \| \*\*–\*\* \|/);
+  assert.match(table([sample('etcd', 100)]), /\| 100 \| – \| +\|/);
 });
 
 test('every case has enough operations for a p99', () => {

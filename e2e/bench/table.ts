@@ -1,45 +1,27 @@
-/** Tables with medians over all rounds, and the ratios of EdgeStore to etcd. */
+/** The tables of load.ts. */
+import { median, seriesOf } from './figures/method.ts';
+import { comparisonTable, type Comparison } from './figures/pages.ts';
 import type { Sample, System } from './round.ts';
 
-/** The median; NaN for an empty list. */
-export function median(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  const middle = sorted.length >> 1;
-  if (sorted.length === 0) return Number.NaN;
-  return sorted.length % 2 === 1
-    ? (sorted[middle] ?? 0)
-    : ((sorted[middle - 1] ?? 0) + (sorted[middle] ?? 0)) / 2;
-}
+const QUANTITIES = [
+  ['opsPerSecond', 'operations/s', ''],
+  ['p50Ms', 'p50', 'ms'],
+  ['p99Ms', 'p99', 'ms'],
+  ['rssMib', 'peak of memory', 'MiB'],
+] as const;
 
-export function show(value: number): string {
-  if (!Number.isFinite(value)) return '–';
-  if (value >= 1_000) return Math.round(value).toLocaleString('en-US');
-  return value >= 10 ? value.toFixed(1) : value.toFixed(2);
-}
-
-/**
- * A Markdown table with a row for each setup and case. EdgeStore is better where the ratio of throughput is
- * above 1, or that of latency below 1. Ratios are those of medians. The range in brackets is that of the
- * throughput ratios of neighbouring rounds.
- */
+/** A Markdown table with a row for each setup, case and quantity. */
 export function table(samples: readonly Sample[]): string {
-  const head = [
-    'members',
-    'case',
-    'etcd ops/s',
-    'EdgeStore ops/s',
-    '**ratio**',
-    'etcd p50 ms',
-    'EdgeStore p50',
-    'ratio',
-    'etcd p99 ms',
-    'EdgeStore p99',
-    'ratio',
-    'MiB etcd / EdgeStore',
-  ];
-  const groups = Map.groupBy(samples, (sample) => `${sample.setup.id}\t${sample.measured.id}`);
-  const rows = [...groups.values()].map((group) => row(group));
-  return [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+  const groups = Map.groupBy(samples, ({ setup, measured }) => `${setup.id}, ${measured.id}`);
+  const rows = [...groups].flatMap(([name, group]) => {
+    const { etcd = [], edgestore = [] } = Object.groupBy(group, ({ system }) => system);
+    return QUANTITIES.map(([field, title, unit]): Comparison => [
+      `${name}: ${title}`,
+      [seriesOf(etcd, field), seriesOf(edgestore, field)],
+      unit,
+    ]);
+  });
+  return comparisonTable(rows, ['members, case', 'etcd', 'EdgeStore']);
 }
 
 /**
@@ -60,32 +42,4 @@ export function curveTable(
   ]);
   const head = ['puts', ...systems.map(([system]) => `${system === 'etcd' ? 'etcd' : 'EdgeStore'} p50 ms`)];
   return [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
-}
-
-function row(group: readonly Sample[]): string[] {
-  const valuesOf = (system: System, pick: (sample: Sample) => number): number[] =>
-    group.filter((sample) => sample.system === system).map(pick);
-  const cells = (pick: (sample: Sample) => number): [string, string, string] => {
-    const [etcd, edgestore] = [median(valuesOf('etcd', pick)), median(valuesOf('edgestore', pick))];
-    return [show(etcd), show(edgestore), show(edgestore / etcd)];
-  };
-  const [etcdOps, edgestoreOps, ratio] = cells((sample) => sample.opsPerSecond);
-  const theirs = valuesOf('etcd', (sample) => sample.opsPerSecond);
-  const pairs = valuesOf('edgestore', (sample) => sample.opsPerSecond)
-    .map((ops, i) => ops / (theirs[i] ?? Number.NaN))
-    .filter(Number.isFinite);
-  const spread = pairs.length > 1 ? ` (${show(Math.min(...pairs))}–${show(Math.max(...pairs))})` : '';
-  const rss = (system: System): string =>
-    show(Math.round(median(valuesOf(system, (sample) => sample.rssMib))));
-  const first = group[0];
-  return [
-    first?.setup.id ?? '',
-    first?.measured.id ?? '',
-    etcdOps,
-    edgestoreOps,
-    `**${ratio}**${spread}`,
-    ...cells((sample) => sample.p50Ms),
-    ...cells((sample) => sample.p99Ms),
-    `${rss('etcd')} / ${rss('edgestore')}`,
-  ];
 }

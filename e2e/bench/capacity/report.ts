@@ -1,6 +1,8 @@
 /** The tables and the plot of the capacities. */
 import { drawPlot, svgDocument } from '../../support/plot.ts';
 import { writeReport } from '../../support/reports.ts';
+import { median, seriesOf } from '../figures/method.ts';
+import { markdownTable, withRange } from '../figures/pages.ts';
 import { workloads, type Workload } from './workloads.ts';
 
 /** The limit of each replica. */
@@ -21,26 +23,34 @@ export interface Capacity {
 
 const format = (value: number): string => value.toLocaleString('en-US', { maximumSignificantDigits: 3 });
 
+const COLUMNS = [
+  ['perSecond', 'per second'],
+  ['p99Ms', 'p99 ms'],
+  ['replicaCores', 'cores of each replica'],
+  ['clientCores', 'cores of the clients'],
+  ['lagSeconds', 'replication lag s'],
+] as const;
+
+function roundsByReplicas(results: readonly Capacity[], workload: Workload): [number, Capacity[]][] {
+  const own = results.filter((result) => result.workload === workload);
+  return [...Map.groupBy(own, ({ replicas }) => replicas)];
+}
+
 export const capacityTables = (results: readonly Capacity[]): string =>
   workloads
-    .flatMap((workload) => [
-      `### ${workload.name}\n\n${workload.description}\n`,
-      '| replicas | per second | p99 ms | cores of each replica | cores of the clients | replication lag s |',
-      '|---|---|---|---|---|---|',
-      ...results
-        .filter((result) => result.workload === workload)
-        .map(
-          ({ replicas, perSecond, p99Ms, replicaCores, clientCores, lagSeconds }) =>
-            `| ${replicas} | ${format(perSecond)} | ${format(p99Ms)} | ${replicaCores.toFixed(2)} | ` +
-            `${clientCores.toFixed(2)} | ${lagSeconds.toFixed(1)} |`,
-        ),
-      '',
-    ])
+    .map((workload) => {
+      const rows = roundsByReplicas(results, workload).map(([replicas, rounds]) => [
+        String(replicas),
+        ...COLUMNS.map(([field]) => withRange(seriesOf(rounds, field))),
+      ]);
+      const table = markdownTable(['replicas', ...COLUMNS.map(([, title]) => title)], rows);
+      return `### ${workload.name}\n\n${workload.description}\n\n${table}\n`;
+    })
     .join('\n');
 
 function plot(results: readonly Capacity[]): string {
   const plots = workloads.flatMap((workload, column) => {
-    const own = results.filter((result) => result.workload === workload);
+    const own = roundsByReplicas(results, workload);
     return (['perSecond', 'p99Ms'] as const).map((figure, row) =>
       drawPlot(
         { ...BOX, x: column * BOX.width, y: TOP + row * BOX.height },
@@ -49,7 +59,7 @@ function plot(results: readonly Capacity[]): string {
           lines: [
             {
               name: 'by number of replicas',
-              points: own.map((one) => [one.replicas, one[figure]]),
+              points: own.map(([replicas, rounds]) => [replicas, median(seriesOf(rounds, figure))]),
               style: 'dots',
             },
           ],

@@ -1,7 +1,8 @@
 /** The tables and plots of the experiment. */
 import { drawPlot, svgDocument, type Plot } from '../../support/plot.ts';
 import type { System } from '../round.ts';
-import { median } from '../table.ts';
+import { median } from '../figures/method.ts';
+import { withRange } from '../figures/pages.ts';
 import type { Outcomes, RunResult } from './results.ts';
 import { PARTITION } from './runs.ts';
 
@@ -59,12 +60,9 @@ function loadTable(results: readonly RunResult<'load'>[]): string {
   const groups = Map.groupBy(results, ({ run }) => `${run.delayMs} ${run.members} ${run.system}`);
   const rows = [...groups.values()].map((group) => {
     const { delayMs, members, system } = group[0]!.run;
-    const cells = Object.entries(FIGURES).map(([name, figure]) => {
-      const all = group.map(({ outcome }) => figure(outcome));
-      const range =
-        name === 'puts/s' && all.length > 1 ? ` (${show(Math.min(...all))}–${show(Math.max(...all))})` : '';
-      return show(median(all)) + range;
-    });
+    const cells = Object.values(FIGURES).map((figure) =>
+      withRange(group.map(({ outcome }) => figure(outcome))),
+    );
     return [delayMs, members, NAMES[system], group.length, ...cells];
   });
   return table(['delay, ms', 'members', 'system', 'runs', ...Object.keys(FIGURES)], rows);

@@ -8,10 +8,9 @@ import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { tool } from '../../tools/tools.ts';
 import { picture } from '../cluster-size/report.ts';
-import { median } from '../table.ts';
 import { leader } from '../wan/phases.ts';
 import { Sites } from '../wan/sites.ts';
-import { inTurns, seriesOf } from './method.ts';
+import { inTurns, median, seriesOf } from './method.ts';
 import { figure, markdownTable, withRange } from './pages.ts';
 import { progress, type BenchOptions, type Findings } from './part.ts';
 

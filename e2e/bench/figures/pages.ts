@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { ROOT } from '../../support/edgestore.ts';
 import { writeReport } from '../../support/reports.ts';
-import { median } from '../table.ts';
-import type { Series } from './method.ts';
+import { median, type Series } from './method.ts';
 import type { Findings } from './part.ts';
 
 const PAGES = ['README.md', 'docs/performance.md'];
@@ -22,6 +21,7 @@ export function figure(value: number, unit = ''): string {
 
 /** The median, and in brackets the range. */
 export function withRange(series: Series, unit = ''): string {
+  if (series.length === 0) return '–';
   if (!series.every(Number.isFinite)) return 'failed';
   const [low, high] = [figure(Math.min(...series)), figure(Math.max(...series))];
   return figure(median(series), unit) + (low === high ? '' : ` (${low}–${high})`);
@@ -30,7 +30,7 @@ export function withRange(series: Series, unit = ''): string {
 /** The ratio of the medians, and in brackets the range of the rounds' ratios. It is even if that includes 1. */
 export function ratio(series: Series, base: Series): string {
   const ratios = series.map((value, round) => value / base[round]!);
-  if (!ratios.every(Number.isFinite)) return '';
+  if (ratios.length === 0 || !ratios.every(Number.isFinite)) return '';
   const middle = (median(series) / median(base)).toFixed(2);
   if (ratios.length === 1) return middle;
   const [low, high] = [Math.min(...ratios).toFixed(2), Math.max(...ratios).toFixed(2)];

@@ -8,6 +8,8 @@ export interface BenchOptions {
   readonly edgestore: Launcher;
   /** Another version of EdgeStore. */
   readonly earlier: Launcher | null;
+  /** Where the replicas leave their CPU profiles. */
+  readonly profileDir: string | null;
   readonly rounds: number;
   /** Applies --scale. */
   readonly scaled: (count: number) => number;

@@ -7,10 +7,9 @@ import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import type { Plot } from '../../support/plot.ts';
 import { picture } from '../cluster-size/report.ts';
 import { catchUp, MANY } from '../cluster-size/runs.ts';
-import { median } from '../table.ts';
 import { leader } from '../wan/phases.ts';
 import { Sites } from '../wan/sites.ts';
-import { inTurns, oneByOne, seriesOf } from './method.ts';
+import { inTurns, oneByOne, median, seriesOf } from './method.ts';
 import { comparisonTable, figure } from './pages.ts';
 import { progress, type BenchOptions, type Findings } from './part.ts';
 

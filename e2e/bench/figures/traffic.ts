@@ -1,6 +1,9 @@
 /** The main benchmark: what Kubernetes sends (traffic/), for one member, three independent ones, and a group. */
+import { globSync, readFileSync } from 'node:fs';
+import type { Profiler } from 'node:inspector';
 import type { Launcher } from '../../support/member.ts';
 import { Load } from '../traffic/load.ts';
+import { slowestTable, type Span } from '../traffic/slowest.ts';
 import { startTestbed, type Testbed } from '../traffic/testbed.ts';
 import { inTurns, oneByOne, seriesOf, type Series } from './method.ts';
 import { figure, markdownTable, ratio, withRange } from './pages.ts';
@@ -21,7 +24,7 @@ interface System {
 }
 
 type Cost = 'perSecond' | 'cpuUs' | 'writeMs' | 'eventMs' | 'peerBytes' | 'diskBytes' | 'peakMiB';
-type Costs = Readonly<Record<Cost, number>>;
+type Costs = Readonly<Record<Cost, number>> & { readonly spans: readonly Span[] };
 
 /** What a system has cost in each round. */
 interface Column {
@@ -29,6 +32,7 @@ interface Column {
   readonly full: readonly Costs[];
   readonly steady: readonly Costs[];
   readonly startSeconds: Series;
+  readonly pids: readonly number[];
 }
 
 type Row = readonly [title: string, phase: 'full' | 'steady', cost: Cost, unit?: string];
@@ -36,14 +40,14 @@ const MAIN_ROWS: readonly Row[] = [
   ['writes a second (more is better)', 'full', 'perSecond'],
   ['CPU time of all members for a write', 'full', 'cpuUs', 'µs'],
   ['time of a write, p99', 'full', 'writeMs', 'ms'],
-  ['time until a watcher has it, p99', 'full', 'eventMs', 'ms'],
   ['bytes between members for a write', 'full', 'peerBytes'],
-  ['bytes to each disk for a write', 'full', 'diskBytes'],
   ['peak of anonymous memory', 'full', 'peakMiB', 'MiB'],
-  ['at 200 a second: time of a write, p99', 'steady', 'writeMs', 'ms'],
 ];
 const ROWS: readonly Row[] = [
   ...MAIN_ROWS,
+  ['time until a watcher has it, p99', 'full', 'eventMs', 'ms'],
+  ['bytes to each disk for a write', 'full', 'diskBytes'],
+  ['at 200 a second: time of a write, p99', 'steady', 'writeMs', 'ms'],
   ['at 200 a second: until a watcher has it, p99', 'steady', 'eventMs', 'ms'],
   ['at 200 a second: CPU time for a write', 'steady', 'cpuUs', 'µs'],
   ['at 200 a second: bytes between members', 'steady', 'peerBytes'],
@@ -61,11 +65,12 @@ async function measure(bed: Testbed, load: Load, writes: number, perSecond?: num
   ];
   const running = load.run(writes, perSecond);
   const peakMiB = await bed.peakMiB(() => running);
-  const { writeMs, eventMs } = await running;
+  const { writes: spans, eventMs } = await running;
   return {
+    spans,
     perSecond: (1_000 * writes) / (performance.now() - startMs),
     cpuUs: (1e6 * (bed.cpuSeconds() - cpu)) / writes,
-    writeMs: p99(writeMs),
+    writeMs: p99(spans.map(({ fromUs, toUs }) => (toUs - fromUs) / 1_000)),
     eventMs: p99(eventMs),
     peerBytes: (bed.peerBytes() - peers) / writes,
     diskBytes: ((await bed.diskBytes()) - disk) / writes,
@@ -76,7 +81,7 @@ async function measure(bed: Testbed, load: Load, writes: number, perSecond?: num
 async function compare(
   systems: readonly System[],
   members: number,
-  { rounds, scaled }: BenchOptions,
+  { rounds, scaled, profileDir }: BenchOptions,
 ): Promise<Column[]> {
   await using stack = new AsyncDisposableStack();
   const running = await oneByOne(systems, async ({ name, launcher, flags = [], isIndependent }) => {
@@ -92,12 +97,15 @@ async function compare(
     progress(`${name}, ${members} members: ${figure(full.perSecond)} writes/s`);
     return { steady, full };
   });
-  const starts = await inTurns(running, members === 1 ? rounds : 0, ({ bed }) => bed.restartSeconds());
+  // A replica that is killed leaves no profile.
+  const startRounds = members === 1 && profileDir === null ? rounds : 0;
+  const starts = await inTurns(running, startRounds, ({ bed }) => bed.restartSeconds());
   return systems.map(({ name }, i) => ({
     name,
     full: results[i]!.map(({ full }) => full),
     steady: results[i]!.map(({ steady }) => steady),
     startSeconds: starts[i]!,
+    pids: running[i]!.bed.cluster.members.map(({ pid }) => pid!),
   }));
 }
 
@@ -118,10 +126,22 @@ function table(corner: string, [etcd, ...others]: readonly Column[]): string {
   );
 }
 
+function slowestTables(column: Column, profileDir: string): string[] {
+  const profiles = globSync(
+    column.pids.map((pid) => `CPU.*.${pid}.0.*.cpuprofile`),
+    { cwd: profileDir },
+  ).map((file) => JSON.parse(readFileSync(`${profileDir}/${file}`, 'utf8')) as Profiler.Profile);
+  if (profiles.length === 0) return [];
+  return (['full', 'steady'] as const).map((phase) => {
+    const writes = column[phase].flatMap(({ spans }) => spans);
+    return slowestTable(`${column.name}, ${phase} load`, writes, profiles);
+  });
+}
+
 export const TRAFFIC_STEPS = ['traffic-1', 'traffic-kine', 'traffic-3', 'traffic-group'];
 
 export async function traffic(options: BenchOptions): Promise<Findings> {
-  const { etcd, edgestore, wants } = options;
+  const { etcd, edgestore, wants, profileDir } = options;
   const besideEtcd = async (members: number, byStep: Record<string, System>): Promise<Column[]> => {
     const systems = Object.entries(byStep).flatMap(([step, system]) => (wants(step) ? [system] : []));
     return systems.length === 0
@@ -149,5 +169,6 @@ export async function traffic(options: BenchOptions): Promise<Findings> {
     ]),
   );
   const tables = sizes.map(([size, columns]) => table(size, columns));
-  return { text: { traffic: tables.join('\n\n'), 'traffic-short': short } };
+  const slowest = profileDir === null ? [] : pairs.flatMap(({ other }) => slowestTables(other, profileDir));
+  return { text: { traffic: tables.join('\n\n'), 'traffic-short': short, slowest: slowest.join('\n\n') } };
 }

@@ -4,7 +4,7 @@ import { Rpc } from '../../robustness/shared/rpc.ts';
 import { Cluster, type Launcher } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { watch } from '../calls.ts';
-import { median } from '../table.ts';
+import { median } from './method.ts';
 
 /** Their requests fit into the first flow control window of a stream. */
 const WATCHERS_PER_STREAM = 1_000;

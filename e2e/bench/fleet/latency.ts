@@ -10,7 +10,7 @@ import { LOOPBACK } from '../../support/ports.ts';
 import { TcpProxy } from '../../support/proxy.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
-import { median } from '../table.ts';
+import { median } from '../figures/method.ts';
 import { whole, type Row } from './measure.ts';
 
 const WARM_UPS = 2;

@@ -3,7 +3,7 @@ import type { Hub } from '../../fleet/hub.ts';
 import { PATIENCE_SECONDS } from '../../fleet/site.ts';
 import { pathOf } from '../../kubernetes/workloads/objects.ts';
 import { progress } from '../figures/part.ts';
-import { median } from '../table.ts';
+import { median } from '../figures/method.ts';
 import { secondsUntil, whole, type Row } from './measure.ts';
 import { PREFIX, type SimulatedSite } from './simulated.ts';
 

@@ -8,7 +8,7 @@ import { PATIENCE_SECONDS } from '../../fleet/site.ts';
 import { pathOf } from '../../kubernetes/workloads/objects.ts';
 import { until } from '../../support/until.ts';
 import { progress } from '../figures/part.ts';
-import { median } from '../table.ts';
+import { median } from '../figures/method.ts';
 import { hasImage, SHARED } from './many.ts';
 import { cpuSeconds, forEach, residentMib, secondsUntil, whole, type Row } from './measure.ts';
 import { PREFIX, type Objects, type SimulatedSite } from './simulated.ts';

@@ -17,7 +17,7 @@ import { output } from '../../support/output.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { progress } from '../figures/part.ts';
-import { median } from '../table.ts';
+import { median } from '../figures/method.ts';
 import { hasImage, pushes } from './many.ts';
 import { forEach, secondsUntil, whole } from './measure.ts';
 import type { SimulatedSite } from './simulated.ts';

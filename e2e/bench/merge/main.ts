@@ -11,8 +11,9 @@ import { execFileSync } from 'node:child_process';
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
 import { writeReport } from '../../support/reports.ts';
+import { ratio, withRange } from '../figures/pages.ts';
 import { memory } from './memory.ts';
-import { median, round, type MergeFigures } from './round.ts';
+import { round, type MergeFigures } from './round.ts';
 import { kinds, SIDES, type Side } from './store.ts';
 
 const { values: options } = parseArgs({
@@ -79,16 +80,18 @@ for (let i = 0; i < Number(options.rounds); i++) {
   console.error(`round ${i + 1}: ${JSON.stringify(rounds.at(-1), rounded)}`);
 }
 
-const row = (name: string, figure: keyof MergeFigures, digits: number): string => {
-  const at = (side: Side): string => median(rounds.map((found) => found[side][figure])).toFixed(digits);
-  const ratio = (side: Side, bold: string): string => {
-    const ratios = rounds.map((found) => found[side][figure] / found.off[figure]);
-    const range = `${Math.min(...ratios).toFixed(3)}–${Math.max(...ratios).toFixed(3)}`;
-    return `${bold}${median(ratios).toFixed(3)}${bold} (${range})`;
-  };
-  return `| ${[name, at('off'), at('again'), at('field'), ratio('again', ''), ratio('field', '**')].join(
-    ' | ',
-  )} |`;
+const row = (name: string, figure: keyof MergeFigures): string => {
+  const at = (side: Side): number[] => rounds.map((found) => found[side][figure]);
+  const [off, again, field] = [at('off'), at('again'), at('field')];
+  const cells = [
+    name,
+    withRange(off),
+    withRange(again),
+    withRange(field),
+    ratio(again, off),
+    ratio(field, off),
+  ];
+  return `| ${cells.join(' | ')} |`;
 };
 const [first, second] = options.before === '' ? ['off', 'off again'] : ['before', 'off'];
 const measured =
@@ -109,16 +112,16 @@ The objects are as a kube-apiserver stores them: ${objects}.
 Each update changes an annotation, the generation and the time in managedFields, in a transaction that
 compares the revision.
 
-The table has the medians over all rounds. Ratios are those within a round, with their median and range.
+The table has the medians over all rounds, and in brackets their range.
 ${options.before === '' ? 'The column "off again" shows how much two equal sides differ.' : ''}
 
 | | ${first} | ${second} | field | ${second} to ${first} | field to ${first} |
 | --- | --- | --- | --- | --- | --- |
-${row('update, one client, p50 ms', 'putMs', 3)}
-${row('CPU time of an update at the replica that takes it, µs', 'askedUs', 0)}
-${row('CPU time of an update at all other replicas, µs', 'othersUs', 0)}
-${row('get, one client, p50 ms', 'getMs', 3)}
-${row(`updates a second, ${CLIENTS} clients`, 'puts', 0)}
+${row('update, one client, p50 ms', 'putMs')}
+${row('CPU time of an update at the replica that takes it, µs', 'askedUs')}
+${row('CPU time of an update at all other replicas, µs', 'othersUs')}
+${row('get, one client, p50 ms', 'getMs')}
+${row(`updates a second, ${CLIENTS} clients`, 'puts')}
 `;
 console.log(text);
 if (options.report) writeReport(`merge-cost-${new Date().toISOString().slice(0, 10)}.md`, text);

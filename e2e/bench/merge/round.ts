@@ -2,6 +2,7 @@
  * One round with a new store. The client updates objects without merging, similar objects without merging,
  * and objects with merging in turn. The first side can be replaced by a store of an older version.
  */
+import { median } from '../figures/method.ts';
 import { SIDES, MeasuredStore, type Side } from './store.ts';
 
 export interface MergeFigures {
@@ -33,9 +34,6 @@ export interface RoundOptions {
 }
 
 const BLOCK = 25;
-
-export const median = (numbers: readonly number[]): number =>
-  numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? NaN;
 
 export async function round({
   members,

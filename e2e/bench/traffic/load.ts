@@ -6,6 +6,7 @@ import { until } from '../../support/until.ts';
 import type { Apiserver, Stored } from './apiserver.ts';
 import { event, node, nodeLease, release, releaseDefinition, type Recurring } from './objects.ts';
 import { NODE_COUNT, Pod, PODS, Stage } from './pods.ts';
+import type { Span } from './slowest.ts';
 import { times } from './template.ts';
 
 const WRITERS = 60;
@@ -14,8 +15,13 @@ const RELEASE_COUNT = 300;
 /** The shares of the updates that follow a linearizable get, and that start from an outdated cache. */
 const GET_SHARE = 0.2;
 const STALE_SHARE = 0.02;
-/** So many writes bring one compaction and one list of all pods. A shorter run has them, too. */
+/**
+ * At full speed, so many writes bring one compaction and one list of all pods. A run at a set rate has neither:
+ * it lasts seconds, so they would decide its 99th percentile, while Kubernetes compacts every five minutes.
+ */
 const PERIOD_WRITES = 5_000;
+
+const nowUs = (): number => Number(process.hrtime.bigint() / 1_000n);
 
 interface Writer {
   readonly server: Apiserver;
@@ -28,7 +34,7 @@ interface Writer {
 }
 
 export interface Samples {
-  readonly writeMs: number[];
+  readonly writes: Span[];
   /** From a write until a watcher has it: at another member, if there is one. */
   readonly eventMs: number[];
   valueBytes: number;
@@ -42,7 +48,7 @@ export class Load {
   readonly #random = new SimRandom(1);
   /** By the checksum of the value. */
   readonly #sent = new Map<number, { readonly atMs: number; readonly by: Apiserver }>();
-  #samples: Samples = { writeMs: [], eventMs: [], valueBytes: 0 };
+  #samples: Samples = { writes: [], eventMs: [], valueBytes: 0 };
   #lastId = POD_COUNT;
 
   /** @param hasOneHistory false for independent replicas, each of which is compacted by its own apiserver */
@@ -84,14 +90,15 @@ export class Load {
 
   /** Ends when all watchers are up to date. @param perSecond the mean rate of writes, at random times */
   async run(writes: number, perSecond = Infinity): Promise<Samples> {
-    this.#samples = { writeMs: [], eventMs: [], valueBytes: 0 };
+    this.#samples = { writes: [], eventMs: [], valueBytes: 0 };
     this.#sent.clear();
     let dueMs = performance.now();
     let begun = 0;
     const maintainsAt = Math.ceil(Math.min(writes, PERIOD_WRITES) / 2);
     await this.#withAllWriters(async (writer) => {
       while (begun < writes) {
-        if (++begun % PERIOD_WRITES === maintainsAt) await this.#maintain(writer.server);
+        if (++begun % PERIOD_WRITES === maintainsAt && perSecond === Infinity)
+          await this.#maintain(writer.server);
         dueMs -= (1_000 * Math.log(1 - this.#random.float())) / perSecond;
         const waitMs = dueMs - performance.now();
         if (waitMs > 0) await sleep(waitMs);
@@ -163,8 +170,9 @@ export class Load {
     else if (choice < GET_SHARE + STALE_SHARE) object.revision--;
     const atMs = performance.now();
     if (value !== null) this.#sent.set(crc32(value), { atMs, by: server });
+    const fromUs = nowUs();
     await server.write(object, value);
-    this.#samples.writeMs.push(performance.now() - atMs);
+    this.#samples.writes.push({ fromUs, toUs: nowUs() });
     this.#samples.valueBytes += value?.length ?? 0;
   }
 

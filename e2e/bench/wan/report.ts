@@ -1,13 +1,15 @@
 /** Tables with the results of main.ts. */
 import { execFileSync } from 'node:child_process';
 import { cpus } from 'node:os';
-import { median } from '../table.ts';
+import { median } from '../figures/method.ts';
+import { withRange } from '../figures/pages.ts';
 import type { Lag } from './lag.ts';
 import type { Partition, SiteLatency } from './phases.ts';
 
 export interface WanResult {
   readonly system: 'etcd' | 'EdgeStore';
   readonly members: number;
+  readonly round: number;
   readonly sites: readonly SiteLatency[];
   readonly leader: number | null;
   readonly partition: Partition;
@@ -36,13 +38,21 @@ export function summary(outcomes: readonly WanResult[]): string {
       'puts answered while cut off',
       'time to convergence',
     ],
-    outcomes.map((outcome) => [
-      name(outcome),
-      `${show(followerPut(outcome))} ms`,
-      `${show(range(outcome))} ms`,
-      `${((100 * outcome.partition.succeeded) / outcome.partition.attempts).toFixed(0)} % of ` +
-        `${outcome.partition.attempts}`,
-      `${(outcome.partition.convergeMs / 1_000).toFixed(1)} s`,
+    [...Map.groupBy(outcomes, name)].map(([title, rounds]) => [
+      title,
+      withRange(
+        rounds.map((outcome) => followerPut(outcome)),
+        'ms',
+      ),
+      withRange(rounds.map(range), 'ms'),
+      withRange(
+        rounds.map(({ partition }) => (100 * partition.succeeded) / partition.attempts),
+        '%',
+      ),
+      withRange(
+        rounds.map(({ partition }) => partition.convergeMs / 1_000),
+        's',
+      ),
     ]),
   );
 }
@@ -55,7 +65,10 @@ export function verdicts(
   return outcomes
     .filter(({ system }) => system === 'EdgeStore')
     .flatMap((outcome) => {
-      const etcd = outcomes.find(({ system, members }) => system === 'etcd' && members === outcome.members);
+      const etcd = outcomes.find(
+        ({ system, members, round }) =>
+          system === 'etcd' && members === outcome.members && round === outcome.round,
+      );
       const ratio = etcd === undefined ? Number.NaN : followerPut(etcd) / followerPut(outcome);
       const paced =
         etcd === undefined ? Number.NaN : followerPut(etcd, 'paced') / followerPut(outcome, 'paced');
@@ -135,8 +148,7 @@ export function report(
     '',
     `Each member is a site. A proxy between any two sites delays data by ${delayMs} ms in each ` +
       'direction. etcd',
-    '3.7.3 and EdgeStore run one after the other, both with durable writes. The load comes from ' +
-      '`benchmark` of etcd,',
+    '3.7.3 and EdgeStore take turns, both with durable writes. The load comes from ' + '`benchmark` of etcd,',
     'with values of 256 B and linearizable ranges. One client measures one site after the other, as ' +
       'fast as it can. For',
     'etcd it measures all sites at once, because they wait for each other and not for processors. In ' +
@@ -149,7 +161,7 @@ export function report(
       'at most.',
     'The sites have converged when every site has all acknowledged writes and accepts new ones.',
     '',
-    '## Latency of each site in ms',
+    '## Latency of each site in ms, round by round',
     '',
     table(
       ['members', 'site', 'put p50', 'put p99', 'range p50', 'range p99', 'all sites: put p50', 'put p99'],

@@ -1,6 +1,6 @@
 /** The results of a run, as text. */
 import { textTable } from '../../../datastore/cli/table.ts';
-import { median } from '../../bench/table.ts';
+import { median } from '../../bench/figures/method.ts';
 import { FAULT_KINDS, type Fault } from './faults.ts';
 
 export interface Outcome {
