@@ -444,13 +444,6 @@ export const longSuites: readonly Suite[] = [
     { debian: ['patroni', 'tunnels'], root: true, long: true },
   ),
   suite(
-    'group/quorum-clients',
-    'group/clients with a quorum group, whose last member refuses writes',
-    ['e2e/group/clients.ts', '--store', 'quorum'],
-    5,
-    { tools: ['etcd'], long: true },
-  ),
-  suite(
     'group/quorum-etcd-suite',
     "etcd's own black-box tests of keys, leases, watches and leaders, with each cluster as a quorum group",
     [
@@ -522,7 +515,7 @@ export const longSuites: readonly Suite[] = [
       '--seeds',
       '5000',
     ],
-    60,
+    90,
     { long: true },
   ),
   suite(

@@ -207,6 +207,27 @@ export const suites: readonly Suite[] = [
     { tools: ['etcd'] },
   ),
   suite(
+    'group/witness-pair',
+    'Either of two voters may die, and a stale one does not win after a restore of the witness',
+    ['e2e/group/witness/pairs.ts', '--only', 'with etcd'],
+    5,
+    { tools: ['etcd'], lane: 'second' },
+  ),
+  suite(
+    'group/overlapping-faults',
+    "etcd's robustness tests on a quorum group, of which one member is cut off and the others are killed",
+    ['e2e/group/linearizability.ts', '--only', 'kubernetes.*the others are killed'],
+    10,
+    { tools: ['robustness'], debian: ['tunnels'], root: true, lane: 'alone' },
+  ),
+  suite(
+    'group/quorum-clients',
+    'group/clients with a quorum group, whose last member refuses writes',
+    ['e2e/group/clients.ts', '--store', 'quorum'],
+    5,
+    { tools: ['etcd'], lane: 'second' },
+  ),
+  suite(
     'group/restore',
     'A restore at every member gives one store or a refusal',
     ['e2e/group/restore.ts', '--only', 'one store|at most one'],
