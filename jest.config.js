@@ -8,7 +8,14 @@ const SLOW = [
   // Seeded runs: simulated clusters, fuzzing, random schedules.
   '**/datastore/testing/(simulation|fuzz)/**/*.test.ts',
   '**/*.random.test.ts',
-  '**/datastore/group/(witness/witness|repeated-locks).test.ts',
+  '**/datastore/group/(witness/witness|repeated-locks|lone-member).test.ts',
+  '**/datastore/group/quorum/(quorum|schedules|speed).test.ts',
+  '**/datastore/kv/(keyspace/merging|watch/model).test.ts',
+  '**/datastore/replication/(gossip/push-and-pull|gc/log-adoption).test.ts',
+  '**/datastore/server/(member-changes|broken-invariant|slow-disk).test.ts',
+  '**/datastore/store/(merge-tables|local-keys).test.ts',
+  '**/datastore/fleet/simulation.test.ts',
+  '**/operator/reconcile/reconciler.test.ts',
   '**/datastore/disk/journal/crash.test.ts',
   '**/datastore/replication/storm.test.ts',
   '**/datastore/kv/txn/model.test.ts',
@@ -24,7 +31,7 @@ const SLOW = [
   '**/datastore/merge/diff/json.test.ts',
   '**/datastore/server/lifecycle/(removal|split-cluster).test.ts',
   '**/datastore/fleet/carrier/{link,copies,warnings}.test.ts',
-  '**/datastore/fleet/apiserver/objects.test.ts',
+  '**/datastore/fleet/apiserver/(objects|refusals).test.ts',
   '**/datastore/fleet/{controller,sharing}/*.test.ts',
   // Many connections, and waits for their timeouts.
   '**/datastore/api/grpc/listener-handshakes.test.ts',
@@ -34,6 +41,7 @@ const SLOW = [
   // Real processes, and whole installations.
   '**/datastore/group/group.test.ts',
   '**/datastore/cli/site/site.test.ts',
+  '**/datastore/cli/ui/store.test.ts',
   '**/datastore/cli/kine/copy.test.ts',
   '**/datastore/cli/fleet/*.test.ts',
   '**/datastore/main.test.ts',
