@@ -23,7 +23,7 @@ const entry =
 const ignored = entry('Accepted for compatibility with etcd, without effect');
 const unsupported = entry('Options of etcd that are not supported');
 
-const NO_RAFT = 'EdgeStore does not use Raft.';
+const NO_RAFT = "This tunes etcd's Raft library, which EdgeStore does not use.";
 const NO_BBOLT = 'EdgeStore does not use bbolt.';
 const NO_TRACING = 'Tracing is not supported.';
 

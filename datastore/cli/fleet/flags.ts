@@ -11,7 +11,7 @@ const flags = {
   etcd: {
     type: 'string',
     value: 'URL,...',
-    help: 'The store of the hub: an etcd, or a single EdgeStore replica. Another name for --endpoints.',
+    help: 'The store of the hub: etcd, one EdgeStore replica, or a quorum group. Another name for --endpoints.',
   },
   listen: {
     type: 'string',
