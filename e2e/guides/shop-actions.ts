@@ -51,7 +51,8 @@ export async function restartKubelet(machine: Machine): Promise<void> {
     machine.mustRun(
       `kubectl get lease -n kube-node-lease ${machine.name} -o jsonpath={.spec.holderIdentity}`,
     );
-  const before = await holder();
+  await machine.mustRun('. /etc/edgestore/env');
+  const before = await until('the apiserver answers', 240, holder, 1_000);
   await startKwok(machine);
   // Unlike a kubelet, KWOK waits until the old lease has ended, and skips changes of pods meanwhile.
   await until('KWOK has taken over the node', 120, async () => (await holder()) !== before, 2_000);

@@ -86,6 +86,8 @@ export const runTwoCells = (): Promise<string> =>
     await failOver(shop);
     await shop.unpack('a');
     await joinSite(shop.at('b'), 'invite', shop.at('a'));
+    await untilPrints(shop.at('b'), 'edgestore site status', /The node a is out of service.*not safe/s);
+    await untilPrints(shop.at('b'), 'kubectl taint nodes a node.kubernetes.io/out-of-service-', /untainted/);
     await awaitSafe(shop, 'a', 'b');
     return `all ${await expectWrites(shop.at('a'), acknowledged)} writes before the power cut were kept`;
   });

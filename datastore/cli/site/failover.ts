@@ -2,24 +2,18 @@
 import { printable } from '../../base/printable.ts';
 import { ConfigError } from '../../config/errors.ts';
 import { fetchPage } from '../client.ts';
+import { kubernetesCredentials } from './control-plane.ts';
 import type { SiteInstallation } from './installation.ts';
+import { OUT_OF_SERVICE, pathOfNode, type KubeNode } from './nodes.ts';
 import { PORTS } from './settings.ts';
-import { kubernetesCredentials, statefulSetSites } from './status.ts';
+import { statefulSetSites } from './status.ts';
 
 const TIMEOUT_MS = 30_000;
-/** Kubernetes then removes the node's pods without waiting for its kubelet, and detaches their volumes. */
-const OUT_OF_SERVICE = {
-  key: 'node.kubernetes.io/out-of-service',
-  value: 'nodeshutdown',
-  effect: 'NoExecute',
-};
 const UNBOUND_PODS =
   '/api/v1/pods?fieldSelector=spec.nodeName%3D&labelSelector=statefulset.kubernetes.io/pod-name';
 
-interface KubeObject {
+interface KubeObject extends KubeNode {
   readonly metadata: { readonly name: string; readonly namespace?: string; readonly resourceVersion: string };
-  readonly spec: { readonly taints?: readonly { readonly key: string }[] };
-  readonly status: { readonly conditions?: readonly { readonly type: string; readonly status: string }[] };
 }
 
 type Method = 'GET' | 'PATCH' | 'DELETE';
@@ -48,8 +42,6 @@ function localApiserver(installation: SiteInstallation): KubeRequest {
     throw new ConfigError(`the apiserver says: ${printable(message)}`);
   };
 }
-
-const pathOfNode = (name: string): string => `/api/v1/nodes/${encodeURIComponent(name)}`;
 
 /** @throws ConfigError */
 async function markOutOfService(request: KubeRequest, names: readonly string[]): Promise<void> {

@@ -76,7 +76,8 @@ export class SiteInstallation {
     if (taken.length > 0)
       throw new ConfigError(
         `nothing was changed, because these belong to another installation: ${taken.join(', ')}. ` +
-          'Move them away. To keep an existing cluster, see docs/guides/moving-from-etcd.md or moving-from-k3s.md',
+          'Stop it, as with "systemctl disable --now edgestore", and move them away. ' +
+          'To keep an existing cluster, see docs/guides/moving-from-etcd.md or moving-from-k3s.md',
       );
     const programs = new Set(files.flatMap(({ text }) => text?.match(/(?<=^ExecStart=)\S+/m) ?? []));
     const missing = [...programs].filter(

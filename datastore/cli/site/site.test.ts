@@ -176,7 +176,7 @@ describe('files', () => {
   ])('nothing is written on a machine that has /%s', async (file) => {
     const a = new TestMachine();
     a.write(file, 'mine');
-    await expect(a.run(...INIT)).rejects.toThrow('another installation');
+    await expect(a.run(...INIT)).rejects.toThrow(/another installation.*systemctl disable --now edgestore/);
     expect(a.files()).toEqual({ [file]: 'mine' });
   });
 
@@ -502,7 +502,7 @@ describe('status', () => {
     const code = await siteStatus(a.root, { ...a.settings(), statefulSets }, (text) => lines.push(text), {
       fetchLocalReplica,
       fetchPage: async ({ address }, _files, path, _timeoutMs, method = 'GET') => ({
-        status: method === 'POST' ? 201 : 200,
+        status: method === 'POST' ? 201 : path.startsWith('/api/v1/nodes/') ? 404 : 200,
         body: '',
         ...all[`${method} ${address}${path}`],
       }),
@@ -518,6 +518,21 @@ describe('status', () => {
     const pages = { 'POST 192.0.2.2:6443/api/v1/namespaces/kube-system/events': { status: 500 } };
     expect(await statusAtA(pages)).toMatch(/no other machine is ready.*no writes.*not safe.*exit 1/s);
   });
+
+  const outOfService = { taints: [{ key: 'node.kubernetes.io/out-of-service' }] };
+  test.each([
+    [[], outOfService, 'True', /no other machine.*no node.*kubectl taint nodes b \S+-".*not safe.*exit 1/s],
+    [['--group=shop'], { unschedulable: true }, 'True', /no other machine.*The node b is cordoned/s],
+    [['--group=shop'], {}, 'False', /no other machine.*The node b is not ready/s],
+    [['--group=shop'], {}, 'True', /^a .* yes\nb .* ready +yes$/m],
+  ])(
+    'with %j, judges whether pods can move to a node with %j and Ready=%s',
+    async (flags, spec, status, expected) => {
+      const body = JSON.stringify({ spec, status: { conditions: [{ type: 'Ready', status }] } });
+      const pages = { 'GET 192.0.2.2:6443/api/v1/nodes/b': { status: 200, body } };
+      expect(await statusAtA(pages, undefined, true, flags)).toMatch(expected);
+    },
+  );
 
   test('says no if the other machine has the alarm CORRUPT', async () => {
     const health = { status: 503, body: '{"health":"false","reason":"ALARM CORRUPT"}' };

@@ -3,20 +3,13 @@ import { join } from 'node:path';
 import { printable } from '../../base/printable.ts';
 import type { GroupRole, GroupStatus } from '../../group/status.ts';
 import { alarmParagraphs } from '../alarm-text.ts';
-import { fetchPage, type ClientCredentials, type Page } from '../client.ts';
+import { fetchPage } from '../client.ts';
 import { textTable } from '../table.ts';
 import { requestAdmin, type AdminTarget } from '../target.ts';
-import {
-  DAY_MS,
-  KUBERNETES_PKI,
-  RENEW_DAYS_LEFT,
-  STORE_PKI,
-  certificatesOf,
-  readCertificate,
-} from './keys.ts';
+import { probeControlPlane, TIMEOUT_MS, type ControlPlane } from './control-plane.ts';
+import { DAY_MS, RENEW_DAYS_LEFT, STORE_PKI, certificatesOf, readCertificate } from './keys.ts';
 import { PORTS, type SiteMember, type SiteSettings } from './settings.ts';
 
-const TIMEOUT_MS = 3_000;
 /** Some writes are always on their way. */
 const MAX_LAG_S = 2;
 /** The daily renewal has failed if it is this late. */
@@ -24,25 +17,7 @@ const RENEWAL_LATE_DAYS = 7;
 /** A replica with one of these refuses writes, but its apiserver may still report that it is ready. */
 const READ_ONLY_ALARMS = ['NOSPACE', 'CORRUPT'];
 const SERVING_ROLES: readonly (GroupRole | null)[] = ['primary', 'follower', 'relaying'];
-const K3S_PKI = '/var/lib/rancher/k3s/server/tls';
 const UNSAFE = 'It is not safe to lose a machine now.';
-
-/**
- * Only a write shows that the disk of another machine is not full. It must add data, because a full replica
- * accepts other writes. An Event does, and expires by itself.
- */
-const EVENTS = '/api/v1/namespaces/kube-system/events';
-const TRIAL_EVENT = JSON.stringify({
-  metadata: { generateName: 'edgestore-status-' },
-  involvedObject: { kind: 'Namespace', namespace: 'kube-system', name: 'kube-system' },
-  type: 'Normal',
-  reason: 'TrialWrite',
-  message: 'Written by "edgestore site status"',
-});
-
-const DNS_ENDPOINTS =
-  '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices' +
-  '?labelSelector=kubernetes.io/service-name=kube-dns';
 
 /** The part of GET /admin/status that is used here. */
 export interface LocalReplica {
@@ -82,70 +57,6 @@ export const membersOf = ({ configuration }: LocalReplica): (SiteMember & { conn
     connected,
     address: URL.parse(url)?.hostname ?? '',
   }));
-
-interface ControlPlane {
-  /** The programs that are not healthy or cannot be reached, and "writes" if the apiserver takes none. */
-  readonly failing: readonly string[];
-  readonly runsStatefulSets: boolean;
-  /** The nodes with a ready pod of K3s's DNS. */
-  readonly dnsNodes: readonly string[];
-}
-
-function readyNodes(slices: Page | null): string[] {
-  if (slices?.status !== 200) return [];
-  const { items } = JSON.parse(slices.body) as {
-    items: { endpoints: { nodeName?: string; conditions: { ready?: boolean } }[] | null }[];
-  };
-  const ready = items
-    .flatMap(({ endpoints }) => endpoints ?? [])
-    .filter(({ conditions }) => conditions.ready);
-  return [...new Set(ready.flatMap(({ nodeName }) => nodeName ?? []))];
-}
-
-/** Those of Kubernetes' administrator. */
-export function kubernetesCredentials(root: string, { layout }: SiteSettings): ClientCredentials {
-  const [ca, cert, key] =
-    layout === 'k3s'
-      ? (['server-ca.crt', 'client-admin.crt', 'client-admin.key'] as const)
-      : (['ca.crt', 'admin.pem', 'admin.pem'] as const);
-  const pki = join(root, layout === 'k3s' ? K3S_PKI : KUBERNETES_PKI);
-  return { caFile: join(pki, ca), certFile: join(pki, cert), keyFile: join(pki, key) };
-}
-
-async function probeControlPlane(
-  root: string,
-  site: SiteSettings,
-  address: string,
-  fetch: typeof fetchPage,
-): Promise<ControlPlane> {
-  const { layout } = site;
-  const credentials = kubernetesCredentials(root, site);
-  const request = (program: keyof typeof PORTS, path: string, body?: string): Promise<Page | null> =>
-    fetch(
-      { address: `${address}:${PORTS[program]}`, tls: true },
-      credentials,
-      path,
-      TIMEOUT_MS,
-      body === undefined ? 'GET' : 'POST',
-      { 'content-type': 'application/json' },
-      body,
-    ).catch(() => null);
-  // K3s runs all of them in one process.
-  const isHealthy = async (program: keyof typeof PORTS): Promise<boolean> =>
-    layout === 'k3s' || (await request(program, '/healthz'))?.status === 200;
-  const [ready, written, controllers, scheduler, runsStatefulSets, dns] = await Promise.all([
-    request('apiserver', '/readyz'),
-    request('apiserver', EVENTS, TRIAL_EVENT),
-    isHealthy('controllers'),
-    isHealthy('scheduler'),
-    site.group === undefined && isHealthy('statefulSets'),
-    layout === 'k3s' ? request('apiserver', DNS_ENDPOINTS) : null,
-  ]);
-  const apiserver = ready?.status === 200;
-  const checks = { apiserver, controllers, scheduler, writes: !apiserver || written?.status === 201 };
-  const failing = Object.entries(checks).flatMap(([name, passed]) => (passed ? [] : [name]));
-  return { failing, runsStatefulSets, dnsNodes: readyNodes(dns) };
-}
 
 /** Why a quorum group would stop without the machine `name`; null if it would go on. */
 function reasonOfQuorum(
@@ -225,17 +136,14 @@ async function survey(
   const connected = membersOf(await fetchLocalReplica(root)).filter((member) => member.connected);
   const planes = await Promise.all(
     connected.map(
-      async ({ name, address }) =>
-        [
-          name,
-          await probeControlPlane(root, site, name === site.name ? '127.0.0.1' : address, fetchPage),
-        ] as const,
+      async (member) => [member.name, await probeControlPlane(root, site, member, fetchPage)] as const,
     ),
   );
   // Again, because the probes take seconds if a link has just failed.
   const replica = await fetchLocalReplica(root);
   const problems = [...replica.alarms.map((alarm) => `Alarm: ${alarm}`), ...replica.problems];
   if (site.group !== undefined) problems.push(...problemsOfGroup(site, replica));
+  problems.push(...planes.flatMap(([, { nodeProblem }]) => nodeProblem ?? []));
   // Unlike /admin/status, this page also has etcd's alarms of the other members.
   const { endpoint, credentials } = localTarget(root);
   const { body } = await fetchPage(endpoint, credentials, '/health', TIMEOUT_MS);
