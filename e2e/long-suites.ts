@@ -265,7 +265,7 @@ export const longSuites: readonly Suite[] = [
     'group/two-machines',
     '300 faults of two control planes with a far witness: no lost write, no second primary, no repair by hand',
     ['e2e/group/two-machines/main.ts', '--shops', '2'],
-    180,
+    90,
     { tools: ['etcd', 'k8s'], debian: ['tunnels'], root: true, lane: 'alone', long: true },
   ),
   ...['etcd-2', 'etcd-3'].map((store) =>

@@ -19,8 +19,8 @@ import { WithEtcd } from './with-etcd.ts';
 import { withWitness } from './with-witness.ts';
 import { Writers } from './writers.ts';
 
-/** After this time without a fault, a person would step in. On a busy computer, a boot takes minutes. */
-const RECOVERY_S = 600;
+/** After this time without a fault, a person would step in. */
+const RECOVERY_S = 180;
 
 const [storeName, seed, ...words] = process.argv.slice(2);
 const numbers = words.map(Number);

@@ -8,7 +8,7 @@ import type { ShopStore } from './store.ts';
 import type { Writers } from './writers.ts';
 
 /** A store that has a quorum, and takes no write for this long, counts as stopped. */
-const STOPPED_S = 300;
+const STOPPED_S = 90;
 /** The same for a store that needs both machines, so that its runs do not take hours. */
 const STOPPED_WITHOUT_QUORUM_S = 10;
 
