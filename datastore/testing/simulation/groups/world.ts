@@ -227,6 +227,18 @@ export class World extends SimCluster {
       status.primary === this.primary(site)?.name &&
       status.members.length === this.at(site).length &&
       status.members.every(({ inReach, role }) => inReach && (role === 'primary' || role === 'follower'));
-    return isWhole ? null : `the group is not whole at ${name}: ${JSON.stringify(status)}`;
+    if (!isWhole) return `the group is not whole at ${name}: ${JSON.stringify(status)}`;
+    return status.kind === 'merging' &&
+      status.role === 'follower' &&
+      this.#isBehind(site, parts.store.self.slot)
+      ? `${name} is behind its primary`
+      : null;
+  }
+
+  /** The roles do not show a follower that catches up after a full disk, while its primary answers alone. */
+  #isBehind(site: string, slot: number): boolean {
+    const { parts, process } = this.primary(site)!;
+    const provenMs = parts!.replication.group!.primary!.provenMsOf(slot);
+    return process!.scheduler.clock.monotonicMs() - provenMs >= this.plan.electionTimeoutMs;
   }
 }
