@@ -3,7 +3,7 @@
  * only how messages are read and written.
  */
 import { stopIfInvariantBroken } from '../base/assert.ts';
-import { answerWith, Code, EtcdError } from '../base/errors.ts';
+import { answerWith, Code, errCompacted, errUnavailable, EtcdError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import type { Clock, Timer } from '../host/host.ts';
 import type { Logger } from '../host/log.ts';
@@ -250,7 +250,11 @@ export abstract class Call implements StreamCall {
       } catch (error) {
         // A value is damaged, or has been compacted and removed. The message stays incomplete.
         this.#logIfUnexpected(error);
-        this.writeStatus(statusOf(error));
+        // ErrCompacted would refuse the request, but a read can be repeated, and a deletion has taken effect.
+        const isCompacted = error instanceof EtcdError && error.message === errCompacted().message;
+        this.writeStatus(
+          statusOf(isCompacted ? errUnavailable('a compaction has overtaken this response') : error),
+        );
         return done();
       }
       this.onSent(() => this.#sendParts(response, index + 1, done));
