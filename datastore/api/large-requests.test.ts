@@ -4,7 +4,7 @@ import { ServerResponse } from 'node:http';
 import http from 'node:http';
 import net from 'node:net';
 import { gzipSync } from 'node:zlib';
-import { Code } from '../base/errors.ts';
+import { Code, errCompacted } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import { nodeClock } from '../host/node-clock.ts';
 import { frameOf } from './codec/grpc-frame.ts';
@@ -43,6 +43,19 @@ async function fill(count: number): Promise<void> {
   });
   await Promise.all(puts);
 }
+
+test('a response whose values a compaction removes ends so that the client may repeat the call', async () => {
+  h = await Harness.start();
+  await fill(600);
+  const take = jest.spyOn(ResponsePart.prototype, 'take').mockImplementation(() => {
+    throw errCompacted();
+  });
+  const failed = call(h.client(unlimited), range, everything).finally(() => take.mockRestore());
+  await expect(failed).rejects.toMatchObject({
+    code: Code.UNAVAILABLE,
+    details: expect.stringContaining('overtaken'),
+  });
+});
 
 test('a large response arrives whole, also as JSON', async () => {
   h = await Harness.start();
