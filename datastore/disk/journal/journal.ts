@@ -408,7 +408,11 @@ class DiskJournal implements Journal {
     this.#completeAtBytes = Infinity;
     this.#rotations
       .endIf(() => this.#file.number === number)
-      .catch(() => (this.#completeAtBytes = tail + this.#sizes.firstStepBytes));
+      .catch((error: NodeJS.ErrnoException) => {
+        // A lack of space or of file descriptors may pass, but a failing disk must not go unnoticed.
+        if (error.code === 'EIO') this.#fail(error);
+        this.#completeAtBytes = tail + this.#sizes.firstStepBytes;
+      });
   }
 
   /** The end of the file before this one, if neither a record nor a checkpoint has come after it. */
