@@ -232,6 +232,28 @@ describe('a disk that fails', () => {
     await journal.close();
   });
 
+  test('EIO while the next file is prepared in the background', async () => {
+    const world = makeWorld(10);
+    const told: Error[] = [];
+    const { journal } = await world.open({
+      sizes: { fileBytes: 16_384 },
+      onFatal: (error) => void told.push(error),
+    });
+    world.disk.options.fault = ({ kind, path }) =>
+      kind === 'datasync' && path.endsWith('.journal.tmp') ? 'EIO' : undefined;
+    const list: string[] = [];
+    for (let i = 0; i < 50 && told.length === 0; i++) {
+      const text = `${i}`.padEnd(500, '.');
+      await journal.append([entry(text)]);
+      list.push(text);
+      await settle();
+    }
+    expect(told).toMatchObject([{ code: 'EIO' }]);
+    await journal.close();
+    world.disk.options.fault = undefined;
+    expect(await world.recovered()).toEqual(list);
+  });
+
   test.each(['rename', 'syncDir', 'truncate'])('EIO in %s when a new file is begun', async (kind) => {
     const { fault, failing } = disk();
     const world = makeWorld(11, { fault });
