@@ -240,7 +240,7 @@ describe('a disk that fails', () => {
       onFatal: (error) => void told.push(error),
     });
     world.disk.options.fault = ({ kind, path }) =>
-      kind === 'datasync' && path.endsWith('.journal.tmp') ? 'EIO' : undefined;
+      kind === 'datasync' && path.endsWith('2.journal.tmp') ? 'EIO' : undefined;
     const list: string[] = [];
     for (let i = 0; i < 50 && told.length === 0; i++) {
       const text = `${i}`.padEnd(500, '.');
