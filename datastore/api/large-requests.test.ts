@@ -7,6 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { Code, errCompacted } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import { nodeClock } from '../host/node-clock.ts';
+import { slicesOf } from '../host/time-slices.ts';
 import { frameOf } from './codec/grpc-frame.ts';
 import { ResponsePart } from './codec/response-part.ts';
 import * as pb from './generated/etcdserverpb/rpc.ts';
@@ -152,7 +153,10 @@ test('long responses count in full, and only one may exceed the limit', async ()
   await allHandled(socket);
   // Each of the 100 responses has 2 MB. They may be made in later turns than their frames are handled.
   await until(() => h.server.memoryBytes > 10_000_000);
-  expect(h.server.memoryBytes).toBeLessThan(14_000_000);
+  // The peak comes when their first parts are encoded, which wait in this queue.
+  await slicesOf(nodeClock).later(() => {});
+  // Such a part adds 1 MB. So four responses fit if they come before any part, else three. One more may exceed.
+  expect(h.server.memoryBytes).toBeLessThan(5 * 3_100_000);
   const other = h.client(unlimited);
   await expect(call(other, range, everything)).rejects.toMatchObject({ code: Code.RESOURCE_EXHAUSTED });
   expect((await call(other, range, { ...everything, limit: 20n })).kvs).toHaveLength(20);
