@@ -28,7 +28,7 @@ const DNS_ENDPOINTS =
 export interface ControlPlane {
   /** The programs that are not healthy or cannot be reached; "writes" and "node" if they are missing. */
   readonly failing: readonly string[];
-  /** null also if the machine is no node. */
+  /** null also if the machine is no node, or its apiserver is not ready. */
   readonly nodeProblem: string | null;
   readonly runsStatefulSets: boolean;
   /** The nodes with a ready pod of K3s's DNS. */
@@ -44,6 +44,13 @@ function readyNodes(slices: Page | null): string[] {
     .flatMap(({ endpoints }) => endpoints ?? [])
     .filter(({ conditions }) => conditions.ready);
   return [...new Set(ready.flatMap(({ nodeName }) => nodeName ?? []))];
+}
+
+function problemOfNodePage(name: string, page: Page | null, { group }: SiteSettings): string | null {
+  if (page?.status === 404) return null;
+  if (page?.status === 200)
+    return problemOfNode(name, JSON.parse(page.body) as KubeNode, group === undefined);
+  return `The node ${name} could not be read: ${page === null ? 'no answer' : `HTTP ${page.status}`}.`;
 }
 
 /** Those of Kubernetes' administrator. */
@@ -88,10 +95,7 @@ export async function probeControlPlane(
     request('apiserver', pathOfNode(machine.name)),
   ]);
   const apiserver = ready?.status === 200;
-  const nodeProblem =
-    node?.status === 200
-      ? problemOfNode(machine.name, JSON.parse(node.body) as KubeNode, site.group === undefined)
-      : null;
+  const nodeProblem = apiserver ? problemOfNodePage(machine.name, node, site) : null;
   const writes = !apiserver || written?.status === 201;
   const checks = { apiserver, controllers, scheduler, writes, node: nodeProblem === null };
   const failing = Object.entries(checks).flatMap(([name, passed]) => (passed ? [] : [name]));

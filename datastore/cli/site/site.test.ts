@@ -534,6 +534,12 @@ describe('status', () => {
     },
   );
 
+  test.each([403, 500])('says no if the request for the other node ends with %i', async (status) => {
+    expect(await statusAtA({ 'GET 192.0.2.2:6443/api/v1/nodes/b': { status } })).toMatch(
+      new RegExp(`The node b could not be read: HTTP ${status}.*not safe.*exit 1`, 's'),
+    );
+  });
+
   test('says no if the other machine has the alarm CORRUPT', async () => {
     const health = { status: 503, body: '{"health":"false","reason":"ALARM CORRUPT"}' };
     expect(await statusAtA({ 'GET 127.0.0.1:2379/health': health })).toMatch(
