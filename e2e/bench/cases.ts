@@ -74,7 +74,7 @@ export const CASES: readonly BenchCase[] = [
 ];
 
 /** With fewer than 100 operations, the load generator prints no p99. */
-const OPERATIONS_MIN = 150;
+export const OPERATIONS_MIN = 150;
 
 /** With a delay, a single client of etcd makes about ten operations a second, so fewer are enough. */
 const SLOW = 0.02;

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startDivided } from '../../kubernetes/divided-stores.ts';
 import type { KubeApi } from '../../kubernetes/kube-api.ts';
 import { CpuGroup, cpuSecondsOf } from '../capacity/cpu-group.ts';
-import { inTurns } from './method.ts';
+import { inTurns, oneByOne } from './method.ts';
 import { comparisonTable, figure } from './pages.ts';
 import { progress, type BenchOptions, type Findings } from './part.ts';
 
@@ -16,7 +16,7 @@ const CLIENTS_PER_KIND = 10;
 /** Without a limit: V8 must have compiled the code before the measurement. */
 const WARM_UP_MS = 12_000;
 const SETTLE_MS = 1_000;
-const ROUND_MS = 9_000;
+const ROUND_MS = 5_000;
 
 const EVENTS = '/api/v1/namespaces/default/events';
 const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
@@ -42,43 +42,50 @@ const KINDS: Readonly<Record<string, Write>> = {
       : api.patch(`${LEASES}/${name}`, { spec: { leaseTransitions: n } }),
 };
 
-/** @returns the writes per second of each kind */
-async function measure(isDivided: boolean, { edgestore }: BenchOptions): Promise<number[]> {
-  await using stack = new AsyncDisposableStack();
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b);
+
+/** Starts the stores and warms them up. @returns a round, which gives the writes per second of each kind */
+async function prepare(
+  stack: AsyncDisposableStack,
+  isDivided: boolean,
+  { edgestore }: BenchOptions,
+): Promise<() => Promise<number[]>> {
   const { plane, stores } = await startDivided(stack, edgestore, isDivided);
   const pids = [...stores.values()].map(({ pid }) => pid!);
-  const groups = pids.map((pid) => stack.use(new CpuGroup(pid)));
-  const written = Object.keys(KINDS).map(() => 0);
-  const end = new AbortController();
-  const clients = Object.values(KINDS).flatMap((write, kind) =>
-    Array.from({ length: CLIENTS_PER_KIND }, async (_, client) => {
-      for (let n = 0; !end.signal.aborted; n++) {
-        await write(plane.api, `client-${client}`, n);
-        written[kind]!++;
-      }
-    }),
-  );
+  /** For each kind and client. */
+  const written = Object.keys(KINDS).map(() => new Array<number>(CLIENTS_PER_KIND).fill(0));
+  async function whileWriting<Result>(work: Promise<Result>): Promise<Result> {
+    const end = new AbortController();
+    const clients = Object.values(KINDS).flatMap((write, kind) =>
+      written[kind]!.map(async (_, client, counts) => {
+        for (; !end.signal.aborted; counts[client]!++)
+          await write(plane.api, `client-${client}`, counts[client]!);
+      }),
+    );
+    const [result] = await Promise.all([work.finally(() => end.abort()), ...clients]);
+    return result;
+  }
   async function sample(): Promise<number[]> {
-    await sleep(WARM_UP_MS);
-    for (const group of groups) group.limit(CORES);
     await sleep(SETTLE_MS);
-    const [before, cpuBefore, startMs] = [[...written], pids.map(cpuSecondsOf), performance.now()];
+    const [before, cpuBefore, startMs] = [written.map(sum), pids.map(cpuSecondsOf), performance.now()];
     await sleep(ROUND_MS);
     const seconds = (performance.now() - startMs) / 1_000;
-    end.abort();
     const cores = pids.map((pid, i) => figure((cpuSecondsOf(pid) - cpuBefore[i]!) / seconds));
     progress(`the stores have used ${cores.join(', ')} cores`);
-    return written.map((count, kind) => (count - before[kind]!) / seconds);
+    return written.map((counts, kind) => (sum(counts) - before[kind]!) / seconds);
   }
-  const [rates] = await Promise.all([sample(), ...clients]);
-  return rates;
+  await whileWriting(sleep(WARM_UP_MS));
+  for (const pid of pids) stack.use(new CpuGroup(pid)).limit(CORES);
+  return () => whileWriting(sample());
 }
 
 export async function divided(options: BenchOptions): Promise<Findings> {
-  const withTotal = (rates: number[]): number[] => [...rates, rates.reduce((sum, rate) => sum + rate)];
-  const results = await inTurns([false, true], options.rounds, async (isDivided) =>
-    withTotal(await measure(isDivided, options)),
-  );
+  await using stack = new AsyncDisposableStack();
+  const systems = await oneByOne([false, true], (isDivided) => prepare(stack, isDivided, options));
+  const results = await inTurns(systems, options.rounds, async (round) => {
+    const rates = await round();
+    return [...rates, sum(rates)];
+  });
   const rows = [...Object.keys(KINDS), 'all'].map(
     (kind, i) => [kind, results.map((rounds) => rounds.map((rates) => rates[i]!))] as const,
   );

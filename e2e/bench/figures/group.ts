@@ -22,7 +22,7 @@ const OPERATIONS_MIN = 200;
 /** In units of a round. V8 takes about that long to compile what three members run for a put. */
 const WARM_UP = 5;
 const PROBE_MS = 10;
-const CAPACITY_S = 4;
+const CAPACITY_S = 3;
 const FAR_MS = 100;
 
 /** Warms all systems up, and lets them take turns. @param systems the endpoints of each */

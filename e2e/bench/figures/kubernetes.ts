@@ -2,7 +2,6 @@
 import { ControlPlane } from '../../kubernetes/control-plane.ts';
 import type { KubeApi } from '../../kubernetes/kube-api.ts';
 import { createDeployment, createNodes } from '../../kubernetes/scenario.ts';
-import type { Launcher } from '../../support/member.ts';
 import { output } from '../../support/output.ts';
 import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
@@ -10,7 +9,7 @@ import { tool } from '../../tools/tools.ts';
 import { picture } from '../cluster-size/report.ts';
 import { leader } from '../wan/phases.ts';
 import { Sites } from '../wan/sites.ts';
-import { inTurns, median, seriesOf } from './method.ts';
+import { inTurns, median, oneByOne, seriesOf } from './method.ts';
 import { figure, markdownTable, withRange } from './pages.ts';
 import { progress, type BenchOptions, type Findings } from './part.ts';
 
@@ -18,7 +17,6 @@ import { progress, type BenchOptions, type Findings } from './part.ts';
 const DELAYS_MS = [0, 25, 100];
 const NODES = 10;
 const MANY_PODS = 100;
-const SINGLE_PODS = 3;
 const TIMEOUT_S = 180;
 /** The member that the apiserver uses. */
 const SITE = 0;
@@ -60,21 +58,6 @@ async function timeToBind(api: KubeApi, namespace: string, added: number): Promi
   return endMs - startMs;
 }
 
-async function medianOf(count: number, measure: () => Promise<number>): Promise<number> {
-  const values: number[] = [];
-  while (values.length < count) values.push(await measure());
-  return median(values);
-}
-
-async function timesAt(api: KubeApi, namespace: string, { scaled }: BenchOptions): Promise<Times> {
-  // Not counted: the first pod waits for its namespace's service account, and for nodes without taints.
-  await timeToBind(api, namespace, 1);
-  return {
-    onePod: await medianOf(SINGLE_PODS, () => timeToBind(api, namespace, 1)),
-    manyPods: await timeToBind(api, namespace, scaled(MANY_PODS)),
-  };
-}
-
 async function moveLeader(sites: Sites, to: number): Promise<void> {
   const response = await fetch(`${sites.endpoints[to]}/v3/maintenance/status`, {
     method: 'POST',
@@ -86,39 +69,59 @@ async function moveLeader(sites: Sites, to: number): Promise<void> {
   await until(`member ${to} is the leader`, TIMEOUT_S, async () => (await leader(sites)) === to);
 }
 
-/** @returns the times of the system's columns */
-async function measure(launcher: Launcher, delayMs: number, options: BenchOptions): Promise<Times[]> {
-  const isEtcd = launcher.kind === 'etcd';
-  await using dir = TempDir.create('bench-kubernetes');
+interface System {
+  readonly api: KubeApi;
+  readonly sites: Sites;
+  /** null for EdgeStore. */
+  readonly leaderAt: number | null;
+}
+
+const namespaceOf = (round: number): string => `round-${round}`;
+
+async function prepare(
+  stack: AsyncDisposableStack,
+  leaderAt: number | null,
+  delayMs: number,
+  { etcd, edgestore, rounds, scaled }: BenchOptions,
+): Promise<System> {
+  const dir = stack.use(TempDir.create('bench-kubernetes'));
   // With the delay, Kubernetes would take minutes to start on etcd. A replica of EdgeStore needs it from the
   // beginning, because it judges the distance of a peer by the shortest round trip on its link.
-  await using sites = await Sites.start(launcher, 3, isEtcd ? 0 : delayMs, dir);
-  await using plane = await ControlPlane.create({ dir, name: 'plane', etcd: sites.endpoints[SITE]! });
+  const sites = stack.use(
+    await (leaderAt === null ? Sites.start(edgestore, 3, delayMs, dir) : Sites.start(etcd, 3, 0, dir)),
+  );
+  // The last member of etcd would wait seconds for a successor.
+  stack.defer(() => sites.programs.forEach((program) => program.kill()));
+  const plane = stack.use(await ControlPlane.create({ dir, name: 'plane', etcd: sites.endpoints[SITE]! }));
   await plane.start();
-  await createNodes(plane.api, NODES);
-  const leaders = isEtcd ? [SITE + 1, SITE] : [null];
-  for (const at of leaders) await createDeployment(plane.api, `leader-${at}`, 'app', 0);
+  const { api } = plane;
+  await createNodes(api, NODES);
+  await createDeployment(api, 'warm-up', 'app', 0);
+  // Each namespace gets its service account during the warm-up.
+  for (let round = 0; round < rounds; round++) await createDeployment(api, namespaceOf(round), 'app', 0);
+  await timeToBind(api, 'warm-up', scaled(MANY_PODS));
+  if (leaderAt !== null) await moveLeader(sites, leaderAt);
   await sites.links.setDelay(delayMs);
-  const columns: Times[] = [];
-  for (const at of leaders) {
-    if (at !== null) await moveLeader(sites, at);
-    columns.push(await timesAt(plane.api, `leader-${at}`, options));
-    if (at !== null && (await leader(sites)) !== at) throw new Error('etcd has elected another leader');
-    progress(`${launcher.kind}, ${delayMs} ms: ${JSON.stringify(columns.at(-1))}`);
-  }
-  return columns;
+  return { api, sites, leaderAt };
+}
+
+/** @returns for each column, the rounds */
+async function measure(delayMs: number, options: BenchOptions): Promise<Times[][]> {
+  await using stack = new AsyncDisposableStack();
+  const systems = await oneByOne([SITE + 1, SITE, null], (at) => prepare(stack, at, delayMs, options));
+  progress(`measuring sites that are ${delayMs} ms apart`);
+  return await inTurns(systems, options.rounds, async ({ api, sites, leaderAt }, round) => {
+    const onePod = await timeToBind(api, namespaceOf(round), 1);
+    const manyPods = await timeToBind(api, namespaceOf(round), options.scaled(MANY_PODS));
+    if (leaderAt !== null && (await leader(sites)) !== leaderAt)
+      throw new Error('etcd has elected another leader');
+    return { onePod, manyPods };
+  });
 }
 
 export async function kubernetes(options: BenchOptions): Promise<Findings> {
-  /** For each delay and column, the rounds. */
   const byDelay = new Map<number, Times[][]>();
-  for (const delayMs of DELAYS_MS) {
-    const systems = await inTurns([options.etcd, options.edgestore], options.rounds, (launcher) =>
-      measure(launcher, delayMs, options),
-    );
-    const columns = systems.flatMap((rounds) => rounds[0]!.map((_, i) => rounds.map((times) => times[i]!)));
-    byDelay.set(delayMs, columns);
-  }
+  for (const delayMs of DELAYS_MS) byDelay.set(delayMs, await measure(delayMs, options));
   const titles = { onePod: 'one pod', manyPods: `${options.scaled(MANY_PODS)} pods` };
   const table = (names: readonly (keyof Times)[], delaysMs: readonly number[]): string =>
     markdownTable(

@@ -2,7 +2,7 @@
  * Measures the figures of docs/performance.md and of the README, beside etcd. Needs root, for hosts files,
  * loop devices and cgroups. method.ts has the method.
  *
- *   npm run bench -- [--only NAMES] [--rounds 3] [--scale 1] [--earlier CHECKOUT] [--profile DIR] [--write]
+ *   npm run bench -- [--only NAMES] [--rounds 5] [--scale 1] [--earlier CHECKOUT] [--profile DIR] [--write]
  *
  * --only     parts, or steps of them, with commas between; see PARTS. The optional ones run only if named
  * --scale    multiplies the numbers of operations, pods, watchers and objects, for a short trial
@@ -27,11 +27,11 @@ import { kubernetes } from './kubernetes.ts';
 import { lists } from './lists.ts';
 import { roundsOf } from './method.ts';
 import { publish } from './pages.ts';
-import type { Findings, Part } from './part.ts';
+import { progress, type Findings, type Part } from './part.ts';
 import { partition } from './partition.ts';
 import { podLists } from './pod-lists.ts';
 import { replicas } from './replicas.ts';
-import { sizes } from './sizes.ts';
+import { sizes, SIZES_STEPS } from './sizes.ts';
 import { throughput, THROUGHPUT_STEPS } from './throughput.ts';
 import { traffic, TRAFFIC_STEPS } from './traffic.ts';
 import { releaseLauncher } from '../release-launcher.ts';
@@ -45,16 +45,16 @@ interface Entry {
 }
 
 const PARTS: Readonly<Record<string, Entry>> = {
-  heartbeats: { run: heartbeats, isIdle: true },
   traffic: { run: traffic, steps: TRAFFIC_STEPS },
   'pod-lists': { run: podLists, isOptional: true },
   group: { run: group },
   'group-size': { run: groupSize },
   'group-far': { run: groupFar },
-  sizes: { run: sizes },
-  heal: { run: heal },
-  partition: { run: partition },
+  sizes: { run: sizes, steps: SIZES_STEPS },
   kubernetes: { run: kubernetes },
+  heal: { run: heal },
+  heartbeats: { run: heartbeats, isIdle: true },
+  partition: { run: partition },
   footprint: { run: footprint, steps: FOOTPRINT_STEPS },
   'catch-up': { run: catchUp },
   throughput: { run: throughput, steps: THROUGHPUT_STEPS },
@@ -68,7 +68,8 @@ const PARTS: Readonly<Record<string, Entry>> = {
 const { values } = parseArgs({
   options: {
     only: { type: 'string' },
-    rounds: { type: 'string', default: '3' },
+    // Chance alone separates the ranges of two runs for one figure in 10 with three rounds, in 126 with five.
+    rounds: { type: 'string', default: '5' },
     scale: { type: 'string', default: '1' },
     earlier: { type: 'string' },
     profile: { type: 'string' },
@@ -120,6 +121,7 @@ function report(name: string, error: unknown): null {
 }
 const idle: Promise<Findings | null>[] = [];
 for (const [name, { run, isIdle }] of parts) {
+  progress(`the part '${name}' begins`);
   const findings = run(options).catch((error: unknown) => report(name, error));
   if (isIdle) idle.push(findings);
   else await publish((await findings) ?? { text: {} }, values.write);

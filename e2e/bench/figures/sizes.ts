@@ -1,7 +1,6 @@
-/** Latency and throughput of 3 to 7 distant members. The parts `throughput` and `group` have near ones. */
-import type { Launcher } from '../../support/member.ts';
+/** Small puts with 3 to 7 independent members, near each other and apart. */
 import { TempDir } from '../../support/temp.ts';
-import { benchmark } from '../benchmark.ts';
+import { benchmark, type Measurement } from '../benchmark.ts';
 import { openCalls } from '../calls.ts';
 import * as pb from '../../../datastore/api/generated/etcdserverpb/rpc.ts';
 import type { Plot } from '../../support/plot.ts';
@@ -9,19 +8,23 @@ import { picture } from '../cluster-size/report.ts';
 import { catchUp, MANY } from '../cluster-size/runs.ts';
 import { leader } from '../wan/phases.ts';
 import { Sites } from '../wan/sites.ts';
-import { inTurns, oneByOne, median, seriesOf } from './method.ts';
-import { comparisonTable, figure } from './pages.ts';
+import { inTurns, oneByOne, median, seriesOf, type Series } from './method.ts';
+import { comparisonTable, type Comparison } from './pages.ts';
 import { progress, type BenchOptions, type Findings } from './part.ts';
 
 const MEMBERS = [3, 5, 7];
 const DELAY_MS = 25;
-const PUTS = 12_000;
-const LONE_CLIENT_MS = 1_500;
+const WARM_UP_PUTS = 20_000;
+const PUTS = 7_000;
+const LONE_CLIENT_MS = 800;
 
-interface Point {
-  readonly perSecond: number;
-  readonly putMs: number;
-}
+const QUANTITIES = {
+  nearPerSecond: 'puts/s, no delay',
+  nearP99Ms: 'their p99 in ms',
+  farPerSecond: `puts/s, ${DELAY_MS} ms apart`,
+  farLoneMs: `a lone put in ms, ${DELAY_MS} ms apart`,
+};
+type Quantity = keyof typeof QUANTITIES;
 
 async function lonePutMs(endpoint: string): Promise<number> {
   const { call, close } = await openCalls(endpoint);
@@ -37,46 +40,61 @@ async function lonePutMs(endpoint: string): Promise<number> {
   return median(times);
 }
 
-async function measure(launcher: Launcher, members: number, puts: number): Promise<Point> {
-  await using dir = TempDir.create('sizes');
-  await using sites = await Sites.start(launcher, members, 0, dir);
-  await benchmark(sites.endpoints, MANY, puts);
-  await catchUp(sites, 'warm');
-  await sites.links.setDelay(DELAY_MS);
-  const { opsPerSecond } = await benchmark(sites.endpoints, MANY, puts);
-  await catchUp(sites, 'measured');
-  const putMs = await lonePutMs(sites.endpoints[(((await leader(sites)) ?? 0) + 1) % members]!);
-  progress(`${launcher.kind}, ${members} members: ${figure(opsPerSecond)} puts/s, ${figure(putMs, 'ms')}`);
-  // The last member of etcd would wait seconds for a successor.
-  for (const program of sites.programs) program.kill();
-  return { perSecond: opsPerSecond, putMs };
+/** @returns for each quantity, the series of etcd and of EdgeStore */
+async function measure(
+  members: number,
+  { etcd, edgestore, rounds, scaled }: BenchOptions,
+): Promise<Record<Quantity, Series[]>> {
+  await using stack = new AsyncDisposableStack();
+  let runs = 0;
+  async function put(sites: Sites, count = PUTS): Promise<Measurement> {
+    const measurement = await benchmark(sites.endpoints, MANY, scaled(count));
+    await catchUp(sites, `run-${++runs}`);
+    return measurement;
+  }
+  const systems = await oneByOne([etcd, edgestore], async (launcher) => {
+    const sites = stack.use(await Sites.start(launcher, members, 0, stack.use(TempDir.create('sizes'))));
+    // The last member of etcd would wait seconds for a successor.
+    stack.defer(() => sites.programs.forEach((program) => program.kill()));
+    await put(sites, WARM_UP_PUTS);
+    return sites;
+  });
+  progress(`measuring ${members} members`);
+  const near = await inTurns(systems, rounds, (sites) => put(sites));
+  for (const { links } of systems) await links.setDelay(DELAY_MS);
+  const far = await inTurns(systems, rounds, (sites) => put(sites));
+  return {
+    nearPerSecond: near.map((results) => seriesOf(results, 'opsPerSecond')),
+    nearP99Ms: near.map((results) => seriesOf(results, 'p99Ms')),
+    farPerSecond: far.map((results) => seriesOf(results, 'opsPerSecond')),
+    farLoneMs: await inTurns(systems, rounds, async (sites) =>
+      lonePutMs(sites.endpoints[(((await leader(sites)) ?? 0) + 1) % members]!),
+    ),
+  };
 }
 
-export async function sizes({ etcd, edgestore, rounds, scaled }: BenchOptions): Promise<Findings> {
-  const bySize = await oneByOne(MEMBERS, (members) =>
-    inTurns([etcd, edgestore], rounds, (launcher) => measure(launcher, members, scaled(PUTS))),
+export const SIZES_STEPS = MEMBERS.map((members) => `puts-${members}`);
+
+export async function sizes(options: BenchOptions): Promise<Findings> {
+  const counts = MEMBERS.filter((_, i) => options.wants(SIZES_STEPS[i]!));
+  const bySize = await oneByOne(counts, (members) => measure(members, options));
+  const rows = counts.flatMap((members, size) =>
+    Object.entries(QUANTITIES).map(([quantity, title]): Comparison => [
+      `${members} members: ${title}`,
+      bySize[size]![quantity as Quantity],
+    ]),
   );
-  const quantities = [
-    ['putMs', "a lone client's put, ms"],
-    ['perSecond', 'puts/s, 1,000 clients'],
-  ] as const;
-  const rows = quantities.flatMap(([value, title]) =>
-    bySize.map(
-      (systems, size) =>
-        [`${MEMBERS[size]} members: ${title}`, systems.map((points) => seriesOf(points, value))] as const,
-    ),
-  );
-  const plots = quantities.map(([value, title]): Plot => ({
-    title,
+  const plots = (['farLoneMs', 'farPerSecond'] as const).map((quantity): Plot => ({
+    title: QUANTITIES[quantity],
     ticks: MEMBERS.map((members) => [members, String(members)]),
     format: (y) => y.toLocaleString('en-US'),
     lines: ['etcd', 'EdgeStore'].map((name, system) => ({
       name,
       style: 'dots',
-      points: MEMBERS.map((members, size) => [members, median(seriesOf(bySize[size]![system]!, value))]),
+      points: counts.map((members, size) => [members, median(bySize[size]![quantity][system]!)]),
     })),
   }));
-  const title = `Puts by the number of members, ${DELAY_MS} ms apart`;
+  const title = 'Puts by the number of members';
   return {
     text: { sizes: `${comparisonTable(rows)}\n\n![${title}](plots/sizes.svg)` },
     plots: { 'sizes.svg': picture(title, plots) },
