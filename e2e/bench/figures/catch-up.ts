@@ -6,7 +6,8 @@ import { TempDir } from '../../support/temp.ts';
 import { until } from '../../support/until.ts';
 import { peakMiB } from '../footprint/memory.ts';
 import { keyOf, OBJECT_PREFIX, Objects } from '../footprint/objects.ts';
-import { figure } from './pages.ts';
+import { EVENT_ROUNDS_MAX, inTurns, seriesOf } from './method.ts';
+import { figure, withRange } from './pages.ts';
 import type { BenchOptions, Findings } from './part.ts';
 
 const OBJECTS = 100_000;
@@ -40,7 +41,9 @@ async function putUntilComplete(endpoint: string, count: number): Promise<number
   return longestMs;
 }
 
-export async function catchUp({ edgestore, scaled }: BenchOptions): Promise<Findings> {
+type Quantity = 'seconds' | 'peak' | 'longestMs';
+
+async function measure({ edgestore, scaled }: BenchOptions): Promise<Record<Quantity, number>> {
   await using dir = TempDir.create('catch-up');
   await using cluster = await Cluster.create(edgestore, { dir, members: 2 });
   await cluster.start();
@@ -56,12 +59,18 @@ export async function catchUp({ edgestore, scaled }: BenchOptions): Promise<Find
     longestMs = await putUntilComplete(late.endpoint, objects.count);
     seconds = (performance.now() - startMs) / 1_000;
   });
+  return { seconds, peak, longestMs };
+}
+
+export async function catchUp(options: BenchOptions): Promise<Findings> {
+  const [results] = await inTurns([options], Math.min(options.rounds, EVENT_ROUNDS_MAX), measure);
+  const text = (quantity: Quantity, unit: string): string => withRange(seriesOf(results!, quantity), unit);
   return {
     text: {
       'catch-up':
-        `A replica that has missed ${figure(objects.count)} objects of 1 KiB has them ` +
-        `${figure(seconds, 's')} after its start, with at most ${figure(peak, 'MiB')} of anonymous memory. ` +
-        `The longest put there meanwhile takes ${figure(longestMs, 'ms')}.`,
+        `A replica that has missed ${figure(options.scaled(OBJECTS))} objects of 1 KiB has them ` +
+        `${text('seconds', 's')} after its start, with at most ${text('peak', 'MiB')} of anonymous memory. ` +
+        `The longest put there meanwhile takes ${text('longestMs', 'ms')}.`,
     },
   };
 }

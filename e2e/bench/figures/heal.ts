@@ -7,7 +7,8 @@ import { nodeLease } from '../traffic/objects.ts';
 import { NODE_COUNT, Pod, PODS, Stage } from '../traffic/pods.ts';
 import { times } from '../traffic/template.ts';
 import { startTestbed } from '../traffic/testbed.ts';
-import { figure, markdownTable } from './pages.ts';
+import { EVENT_ROUNDS_MAX, inTurns, seriesOf } from './method.ts';
+import { figure, markdownTable, withRange } from './pages.ts';
 import { progress, type BenchOptions, type Findings } from './part.ts';
 
 /** Long enough that the rules for an absent site apply. */
@@ -29,10 +30,10 @@ async function shows(site: Apiserver, key: string, value: Buffer): Promise<boole
 }
 
 /** The pods run at the first site, which changes their status. The second site annotates them. */
-export async function measureHeal(
+async function measureHeal(
   launcher: Launcher,
   { pods: count, kbitPerSecond = Infinity }: Case,
-): Promise<string[]> {
+): Promise<Record<'seconds' | 'longestSeconds' | 'peak' | 'megabytes', number>> {
   await using bed = await startTestbed(launcher, { members: 2, peerDelayMs: 0 });
   const [home, other] = bed.apiservers as [Apiserver, Apiserver];
   const pods = times(count, (id) => new Pod(id, Stage.ready));
@@ -85,18 +86,24 @@ export async function measureHeal(
     Promise.all([reconnect().finally(() => (isOver = true)), ...bed.apiservers.map(keepRenewing)]),
   );
   await untilShown(pods, NOTE);
-  return [
-    figure(count) + (kbitPerSecond === Infinity ? '' : `, over ${kbitPerSecond} kbit/s`),
-    figure(seconds, 's'),
-    figure(longestMs / 1_000, 's'),
-    figure(peak, 'MiB'),
-    figure(bytes / 1e6, 'MB'),
-  ];
+  return { seconds, longestSeconds: longestMs / 1_000, peak, megabytes: bytes / 1e6 };
 }
 
-async function table({ edgestore, scaled }: BenchOptions, cases: readonly Case[]): Promise<string> {
-  const rows: string[][] = [];
-  for (const each of cases) rows.push(await measureHeal(edgestore, { ...each, pods: scaled(each.pods) }));
+async function table(
+  { edgestore, scaled }: BenchOptions,
+  rounds: number,
+  cases: readonly Case[],
+): Promise<string> {
+  const results = await inTurns(cases, rounds, (each) =>
+    measureHeal(edgestore, { ...each, pods: scaled(each.pods) }),
+  );
+  const rows = cases.map(({ pods, kbitPerSecond }, i) => [
+    figure(scaled(pods)) + (kbitPerSecond === undefined ? '' : `, over ${kbitPerSecond} kbit/s`),
+    withRange(seriesOf(results[i]!, 'seconds'), 's'),
+    withRange(seriesOf(results[i]!, 'longestSeconds'), 's'),
+    withRange(seriesOf(results[i]!, 'peak'), 'MiB'),
+    withRange(seriesOf(results[i]!, 'megabytes'), 'MB'),
+  ]);
   return markdownTable(
     ['pods', 'until merged', 'longest write', 'peak of anonymous memory', 'on the link'],
     rows,
@@ -104,9 +111,10 @@ async function table({ edgestore, scaled }: BenchOptions, cases: readonly Case[]
 }
 
 export const heal = async (options: BenchOptions): Promise<Findings> => ({
-  text: { heal: await table(options, [{ pods: 5_000 }]) },
+  text: { heal: await table(options, Math.min(options.rounds, EVENT_ROUNDS_MAX), [{ pods: 5_000 }]) },
 });
 
+/** One round, because it takes minutes. */
 export const hardHeals = async (options: BenchOptions): Promise<Findings> => ({
-  text: { 'hard-heals': await table(options, [{ pods: 5_000, kbitPerSecond: 512 }, { pods: 50_000 }]) },
+  text: { 'hard-heals': await table(options, 1, [{ pods: 5_000, kbitPerSecond: 512 }, { pods: 50_000 }]) },
 });

@@ -22,6 +22,9 @@ export function roundsOf(text: string): number {
   return Number(text);
 }
 
+/** For an event that needs new replicas in each round, such as a heal. */
+export const EVENT_ROUNDS_MAX = 3;
+
 /** Like `map`, but no step runs beside another. */
 export async function oneByOne<T, R>(items: readonly T[], step: (item: T) => Promise<R>): Promise<R[]> {
   const results: R[] = [];
