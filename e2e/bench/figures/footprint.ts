@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, type EtcdLike, type Launcher } from '../../support/member.ts';
 import { TempDir } from '../../support/temp.ts';
 import { Device } from '../flash/device.ts';
-import { anonymousMiB, memoryMiB, peakMiB } from '../footprint/memory.ts';
+import { anonymousMiB, peakMiB, residentMiB } from '../footprint/memory.ts';
 import { Objects } from '../footprint/objects.ts';
 import { inTurns, oneByOne, seriesOf } from './method.ts';
 import { comparisonTable, figure, type Comparison } from './pages.ts';
@@ -60,7 +60,7 @@ async function inTurnsWithRest<Result extends object>(
     if (++turns % stores.length !== 0) return result;
     if (wants('memory')) await sleep(scaled(restMs));
     rested.push(
-      stores.map(({ member: { pid } }) => ({ allMiB: memoryMiB(pid!), anonymousMiB: anonymousMiB(pid!) })),
+      stores.map(({ member: { pid } }) => ({ allMiB: residentMiB(pid!), anonymousMiB: anonymousMiB(pid!) })),
     );
     return result;
   });
@@ -88,7 +88,7 @@ async function compare(count: number, options: BenchOptions): Promise<string> {
   const size = `${figure(scaled(count))} objects`;
   const byStep: Record<string, Comparison[]> = {
     memory: [
-      ['all memory, empty', ofAll(empty, 'allMiB'), 'MiB'],
+      ['resident memory, empty', ofAll(empty, 'allMiB'), 'MiB'],
       ['anonymous memory, empty', ofAll(empty, 'anonymousMiB'), 'MiB'],
       [`anonymous memory at rest, ${size}`, ofAll(loaded, 'anonymousMiB'), 'MiB'],
     ],

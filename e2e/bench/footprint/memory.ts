@@ -22,6 +22,9 @@ function sumMiB(pid: number, field: RegExp): number {
  */
 export const memoryMiB = (pid: number): number => sumMiB(pid, /^Pss:\s+(\d+)/m);
 
+/** With the program's files in full, whoever else runs them. */
+export const residentMiB = (pid: number): number => sumMiB(pid, /^Rss:\s+(\d+)/m);
+
 /** The memory that no file backs, which the kernel cannot take back. */
 export const anonymousMiB = (pid: number): number => sumMiB(pid, /^Pss_Anon:\s+(\d+)/m);
 
