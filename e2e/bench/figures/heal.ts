@@ -5,6 +5,7 @@ import { until } from '../../support/until.ts';
 import { inParallel, type Apiserver } from '../traffic/apiserver.ts';
 import { nodeLease } from '../traffic/objects.ts';
 import { NODE_COUNT, Pod, PODS, Stage } from '../traffic/pods.ts';
+import { nowUs, profilesOf, slowestTable, type Span } from '../traffic/slowest.ts';
 import { times } from '../traffic/template.ts';
 import { startTestbed } from '../traffic/testbed.ts';
 import { EVENT_ROUNDS_MAX, inTurns, seriesOf } from './method.ts';
@@ -24,6 +25,11 @@ interface Case {
   readonly kbitPerSecond?: number;
 }
 
+interface Heal extends Record<'seconds' | 'longestSeconds' | 'peak' | 'megabytes', number> {
+  readonly renewals: readonly Span[];
+  readonly pids: readonly number[];
+}
+
 async function shows(site: Apiserver, key: string, value: Buffer): Promise<boolean> {
   const kv = await site.clientFor(PODS).get(key, true);
   return kv !== undefined && site.podRevision >= kv.mod_revision && value.equals(kv.value);
@@ -33,7 +39,7 @@ async function shows(site: Apiserver, key: string, value: Buffer): Promise<boole
 async function measureHeal(
   launcher: Launcher,
   { pods: count, kbitPerSecond = Infinity }: Case,
-): Promise<Record<'seconds' | 'longestSeconds' | 'peak' | 'megabytes', number>> {
+): Promise<Heal> {
   await using bed = await startTestbed(launcher, { members: 2, peerDelayMs: 0 });
   const [home, other] = bed.apiservers as [Apiserver, Apiserver];
   const pods = times(count, (id) => new Pod(id, Stage.ready));
@@ -61,13 +67,14 @@ async function measureHeal(
   await partition;
   await renewAll();
 
-  let [isOver, longestMs, seconds, bytes] = [false, 0, 0, 0];
+  let [isOver, seconds, bytes] = [false, 0, 0];
+  const renewals: Span[] = [];
   const keepRenewing = async (site: Apiserver, i: number): Promise<void> => {
     const lease = { ...nodeLease(0), key: `/registry/leases/kube-system/leader-${i}` };
     for (; !isOver; await sleep(RENEWAL_MS)) {
-      const startMs = performance.now();
+      const fromUs = nowUs();
       await site.write(lease, lease.next());
-      longestMs = Math.max(longestMs, performance.now() - startMs);
+      renewals.push({ fromUs, toUs: nowUs() });
     }
   };
   const reconnect = async (): Promise<void> => {
@@ -86,17 +93,22 @@ async function measureHeal(
     Promise.all([reconnect().finally(() => (isOver = true)), ...bed.apiservers.map(keepRenewing)]),
   );
   await untilShown(pods, NOTE);
-  return { seconds, longestSeconds: longestMs / 1_000, peak, megabytes: bytes / 1e6 };
+  const longestSeconds = Math.max(...renewals.map(({ fromUs, toUs }) => toUs - fromUs)) / 1e6;
+  const pids = bed.cluster.members.map(({ pid }) => pid!);
+  return { seconds, longestSeconds, peak, megabytes: bytes / 1e6, renewals, pids };
 }
 
 async function table(
-  { edgestore, scaled }: BenchOptions,
+  { edgestore, scaled, profileDir }: BenchOptions,
   rounds: number,
   cases: readonly Case[],
 ): Promise<string> {
   const results = await inTurns(cases, rounds, (each) =>
     measureHeal(edgestore, { ...each, pods: scaled(each.pods) }),
   );
+  if (profileDir !== null)
+    for (const { renewals, pids } of results.flat())
+      console.log(`${slowestTable('a heal', renewals, profilesOf(pids, profileDir))}\n`);
   const rows = cases.map(({ pods, kbitPerSecond }, i) => [
     figure(scaled(pods)) + (kbitPerSecond === undefined ? '' : `, over ${kbitPerSecond} kbit/s`),
     withRange(seriesOf(results[i]!, 'seconds'), 's'),

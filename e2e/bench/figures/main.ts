@@ -8,7 +8,7 @@
  * --scale    multiplies the numbers of operations, pods, watchers and objects, for a short trial
  * --earlier  also measures puts and ranges of the EdgeStore in that checkout, which has its node_modules
  * --profile  every replica that is stopped, and not killed, leaves a CPU profile in that directory, and
- *            the part `traffic` prints what the replicas did during its slowest writes
+ *            `traffic` and the heals print what the replicas did during their slowest writes
  * --write    puts the tables into the two pages, and the plots into docs/plots/ instead of dist/reports/
  */
 import { cpus, totalmem } from 'node:os';

@@ -1,9 +1,7 @@
 /** The main benchmark: what Kubernetes sends (traffic/), for one member, three independent ones, and a group. */
-import { globSync, readFileSync } from 'node:fs';
-import type { Profiler } from 'node:inspector';
 import type { Launcher } from '../../support/member.ts';
 import { Load } from '../traffic/load.ts';
-import { slowestTable, type Span } from '../traffic/slowest.ts';
+import { profilesOf, slowestTable, type Span } from '../traffic/slowest.ts';
 import { startTestbed, type Testbed } from '../traffic/testbed.ts';
 import { inTurns, oneByOne, seriesOf, type Series } from './method.ts';
 import { figure, markdownTable, ratio, withRange } from './pages.ts';
@@ -127,10 +125,7 @@ function table(corner: string, [etcd, ...others]: readonly Column[]): string {
 }
 
 function slowestTables(column: Column, profileDir: string): string[] {
-  const profiles = globSync(
-    column.pids.map((pid) => `CPU.*.${pid}.0.*.cpuprofile`),
-    { cwd: profileDir },
-  ).map((file) => JSON.parse(readFileSync(`${profileDir}/${file}`, 'utf8')) as Profiler.Profile);
+  const profiles = profilesOf(column.pids, profileDir);
   if (profiles.length === 0) return [];
   return (['full', 'steady'] as const).map((phase) => {
     const writes = column[phase].flatMap(({ spans }) => spans);

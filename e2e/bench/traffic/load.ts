@@ -6,7 +6,7 @@ import { until } from '../../support/until.ts';
 import type { Apiserver, Stored } from './apiserver.ts';
 import { event, node, nodeLease, release, releaseDefinition, type Recurring } from './objects.ts';
 import { NODE_COUNT, Pod, PODS, Stage } from './pods.ts';
-import type { Span } from './slowest.ts';
+import { nowUs, type Span } from './slowest.ts';
 import { times } from './template.ts';
 
 const WRITERS = 60;
@@ -20,8 +20,6 @@ const STALE_SHARE = 0.02;
  * it lasts seconds, so they would decide its 99th percentile, while Kubernetes compacts every five minutes.
  */
 const PERIOD_WRITES = 5_000;
-
-const nowUs = (): number => Number(process.hrtime.bigint() / 1_000n);
 
 interface Writer {
   readonly server: Apiserver;

@@ -1,4 +1,5 @@
 /** What the replicas did while the slowest writes waited. A profile of the whole run hides what is rare. */
+import { globSync, readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { markdownTable } from '../figures/pages.ts';
 
@@ -7,6 +8,15 @@ export interface Span {
   readonly fromUs: number;
   readonly toUs: number;
 }
+
+export const nowUs = (): number => Number(process.hrtime.bigint() / 1_000n);
+
+/** Those of the main threads. A process writes its profile when it ends. */
+export const profilesOf = (pids: readonly number[], dir: string): Profiler.Profile[] =>
+  globSync(
+    pids.map((pid) => `CPU.*.${pid}.0.*.cpuprofile`),
+    { cwd: dir },
+  ).map((file) => JSON.parse(readFileSync(`${dir}/${file}`, 'utf8')) as Profiler.Profile);
 
 const ROWS = 12;
 
