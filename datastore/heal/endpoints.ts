@@ -18,10 +18,12 @@ import {
   type TreeNode,
 } from '../merge/tree.ts';
 import type { Absences } from './absences.ts';
-import { conditionOf, isSameObject, nameOf, namespaceOf, numberAt, withField, withItems } from './fields.ts';
-import { NODE_LEASES } from './nodes.ts';
-import { PODS } from './pods.ts';
-import type { Arrival, HealRule, Objects } from './rule.ts';
+import { isSameObject, nameOf, namespaceOf, numberAt, withField, withItems } from './fields.ts';
+import { NODE_LEASES, NODES } from './nodes.ts';
+import { PODS, serves } from './pods.ts';
+import type { Arrival, HealRule, Objects, Verdict } from './rule.ts';
+
+export const ENDPOINT_SLICES = 'endpointslices/';
 
 /** An element of `endpoints` in an EndpointSlice, or an address in Endpoints. */
 interface PodEndpoint {
@@ -35,6 +37,11 @@ const podOf = ({ node }: PodEndpoint): string =>
 
 const pathOf = ({ node }: PodEndpoint): string =>
   `${PODS}${textAt(node, 'targetRef', 'namespace')}/${textAt(node, 'targetRef', 'name')}`;
+
+function hasServingPod(objects: Objects, endpoint: PodEndpoint): boolean {
+  const pod = objects.get(pathOf(endpoint));
+  return pod?.uid === podOf(endpoint) && serves(pod);
+}
 
 /** The pods whose endpoints must stay as they are shown, which includes that they have none. */
 type Misjudged = (
@@ -56,9 +63,7 @@ const misjudged =
       const home = objects.writerOf(NODE_LEASES + node);
       const isOfThisSide = home !== null && !absences.has(home);
       if (!isOfThisSide && absences.knowledge(record, node, path) === 'informed') continue;
-      const pod = objects.get(pathOf(endpoint));
-      const serves = pod?.uid === uid && conditionOf(pod, 'Ready') === 'True' && !isTerminating(pod);
-      if (serves !== after!.has(uid)) pods.add(uid);
+      if (hasServingPod(objects, endpoint) !== after!.has(uid)) pods.add(uid);
     }
     return pods;
   };
@@ -91,14 +96,15 @@ function selects(objects: Objects, name: string, endpoint: PodEndpoint): boolean
 const serviceOf = (slice: DecodedObject): string =>
   `${namespaceOf(slice)}/${textAt(slice.tree, 'metadata', 'labels', 'kubernetes.io/service-name')}`;
 
-/** Whether one of these pods belongs to the slice's Service, and is ready in no other slice of it. */
+/** Whether one of these pods belongs to the slice's Service, and is ready in no other slice of that IP family. */
 function isLastSlice(objects: Objects, path: string, slice: DecodedObject, pods: Set<string>): boolean {
   const service = serviceOf(slice);
   const elsewhere = new Set(
     objects
-      .list(`endpointslices/${namespaceOf(slice)}/`, service.split('/')[1])
+      .list(`${ENDPOINT_SLICES}${namespaceOf(slice)}/`, service.split('/')[1])
       .flatMap((other) => (other === path ? [] : (objects.get(other) ?? [])))
       .filter((other) => serviceOf(other) === service)
+      .filter(({ tree }) => textAt(tree, 'addressType') === textAt(slice.tree, 'addressType'))
       .flatMap(endpointsOfSlice)
       .filter(({ isReady }) => isReady)
       .map(podOf),
@@ -108,8 +114,27 @@ function isLastSlice(objects: Objects, path: string, slice: DecodedObject, pods:
   );
 }
 
+/**
+ * After a heal, a pod can be in the slices of both sites. A controller whose cache is behind may then remove
+ * it from one as a duplicate, although the other is gone already.
+ * @param after what a client writes; null for a deletion
+ */
+export function verdictOnSlice(objects: Objects, path: string, after: DecodedObject | null): Verdict {
+  const before = objects.get(path);
+  const service = before && objects.get(`services/specs/${serviceOf(before)}`);
+  if (before === null || service === null || isTerminating(service)) return null;
+  const kept = new Set(endpointsOfSlice(after).map(podOf));
+  const dropped = endpointsOfSlice(before)
+    .filter((one) => one.isReady && !kept.has(podOf(one)) && hasServingPod(objects, one))
+    // The controller is right to leave out the pods of a deleted node.
+    .filter(({ node }) => objects.has(NODES + textAt(node, 'nodeName')));
+  return dropped.length > 0 && isLastSlice(objects, path, before, new Set(dropped.map(podOf)))
+    ? { refused: 'no other EndpointSlice lists a ready pod of this one' }
+    : null;
+}
+
 export const endpointSliceRule = (absences: Absences, objects: Objects): HealRule => ({
-  resource: 'endpointslices/',
+  resource: ENDPOINT_SLICES,
   amend(arrival) {
     const { shown, arrived } = arrival;
     if (shown === null || (arrived !== null && !isSameObject(shown, arrived))) return null;

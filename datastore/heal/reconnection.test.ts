@@ -127,12 +127,7 @@ describe('an object that both sites have created', () => {
     await sites.heal();
     expect(agreed(sites, 'secrets/shop/s')).toEqual(secret(A));
     await sites.set(B, 'secrets/shop/late', secret(B));
-    const success = [
-      { type: 'delete', request: { range: { start: '/registry/secrets/shop/late' }, prevKv: false } },
-    ];
-    await expect(sites.wait(sites.stores[B].kv.txn({ compare: [], success, failure: [] }))).rejects.toThrow(
-      WAITS,
-    );
+    await expect(sites.remove(B, 'secrets/shop/late')).rejects.toThrow(WAITS);
     await sites.heal();
     expect(agreed(sites, 'secrets/shop/late')).toEqual(secret(A));
   });
@@ -327,6 +322,56 @@ describe('while the sites reconnect', () => {
     });
     await sites.heal();
     expect(agreed(sites, POD)).toEqual(pod());
+  });
+
+  describe.each([
+    ['deletes its slice', () => null],
+    ['drops it from its slice', (slice) => ({ ...slice, endpoints: [] })],
+  ])('a controller that takes an endpoint for a duplicate, and %s,', (_, without) => {
+    const [SLICE, SERVICE] = ['endpointslices/shop/web-x', 'services/specs/shop/web'];
+    const targetRef = { kind: 'Pod', namespace: 'shop', name: 'web-1', uid: 'pod' };
+    const slice = object('discovery.k8s.io/v1', 'EndpointSlice', 'web-x', 'x', {
+      metadata: { labels: { 'kubernetes.io/service-name': 'web' } },
+      addressType: 'IPv4',
+      endpoints: [{ conditions: { ready: true }, nodeName: 'b1', targetRef }],
+    });
+    const service = object('v1', 'Service', 'web', uid(3), { spec: { selector: { app: 'web' } } });
+    const selected = pod({ labels: { app: 'web' } });
+    const node = object('v1', 'Node', 'b1', 'n');
+    const objects = { [POD]: selected, [SERVICE]: service, [SLICE]: slice, 'minions/b1': node };
+    const write = (sites) => (without(slice) ? sites.set(B, SLICE, without(slice)) : sites.remove(B, SLICE));
+
+    test('is refused if the other controller has deleted the duplicate, until the state ends', async () => {
+      const sites = await reconnecting({ ...objects, [`${SLICE}2`]: slice });
+      await sites.remove(A, `${SLICE}2`);
+      await sites.heal();
+      await expect(write(sites)).rejects.toThrow('no other EndpointSlice lists a ready pod');
+      expect(agreed(sites, SLICE)).toEqual(slice);
+      await sites.clock.run(limits.heal_settle_ms);
+      await write(sites);
+      expect(sites.object(B, SLICE)).toEqual(without(slice));
+    });
+
+    test('is refused if the other slice is of the other IP family', async () => {
+      const sites = await reconnecting({ ...objects, [`${SLICE}2`]: { ...slice, addressType: 'IPv6' } });
+      await expect(write(sites)).rejects.toThrow('no other EndpointSlice lists a ready pod');
+    });
+
+    test.each([
+      ['another slice lists the pod', { [`${SLICE}2`]: slice }],
+      ['the pod is not ready', { [POD]: unready(selected) }],
+      ['the pod is terminating', { [POD]: ending(selected) }],
+      ['the pod is gone', { [POD]: null }],
+      ['the pod has other labels', { [POD]: pod() }],
+      ['the node is gone', { 'minions/b1': null }],
+      ['the Service is terminating', { [SERVICE]: ending(service) }],
+      ['the Service is gone', { [SERVICE]: null }],
+    ])('may do so if %s', async (_, changes) => {
+      const sites = await reconnecting(objects);
+      await setAll(sites, B, changes);
+      await write(sites);
+      expect(sites.object(B, SLICE)).toEqual(without(slice));
+    });
   });
 
   test('nothing waits at a site without a leader', async () => {

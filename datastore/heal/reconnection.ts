@@ -9,6 +9,7 @@ import type { Clock } from '../host/host.ts';
 import { decode } from '../merge/codec/codec.ts';
 import type { Absences } from './absences.ts';
 import type { DeposedLeader } from './deposed-leader.ts';
+import { ENDPOINT_SLICES, verdictOnSlice } from './endpoints.ts';
 import { refusalOfBinding, type QuorumPorts } from './identities.ts';
 import { verdictOnJobPod } from './jobs.ts';
 import type { Namesakes } from './namesakes.ts';
@@ -97,6 +98,8 @@ export class Reconnection {
       later(path, () => namesakes.handOver(path));
       return 'wait';
     }
+    if (isActive && path.startsWith(ENDPOINT_SLICES))
+      return verdictOnSlice(objects, path, value && decode(value));
     // Deleting the surplus of a large ReplicaSet can take longer than the reconnection.
     const mayHaveSurplus = absences.partitionSinceMs !== null && path.startsWith(REPLICA_SETS);
     if (value === null || !(mayHaveSurplus || (isActive && JUDGED.test(path)))) return null;

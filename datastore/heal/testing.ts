@@ -57,6 +57,14 @@ export class Sites extends SalvageCluster {
     await this.wait(this.stores[slot]!.kv.put(request));
   }
 
+  /** Unlike a deletion with `set`, this one can be refused. */
+  async remove(slot: number, path: string): Promise<void> {
+    const request = { range: { start: `/registry/${path}` }, prevKv: false };
+    await this.wait(
+      this.stores[slot]!.kv.txn({ compare: [], success: [{ type: 'delete', request }], failure: [] }),
+    );
+  }
+
   /** The kubelet of a node renews its Lease at a replica. */
   async renew(slot: number, node: string): Promise<void> {
     await this.clock.run(1);
