@@ -32,7 +32,7 @@ async function startStore(stack: AsyncDisposableStack, launcher: Launcher, count
   const dir = stack.use(TempDir.create('footprint'));
   const cluster = stack.use(await Cluster.create(launcher, { dir, flags: [QUOTA], readyTimeoutMs: 300_000 }));
   const member = cluster.members[0]!;
-  const device = stack.use(new Device(member.dataDir));
+  const device = stack.use(new Device(member.dataDir, count > OBJECTS ? 16 : 4));
   // Before its device is unmounted.
   stack.defer(async () => void (await member.stop()));
   await member.start();

@@ -21,11 +21,11 @@ export class Device implements Disposable {
   readonly #stat: string;
 
   /** Mounts a new, empty file system at `path`. Its image is stored beside it. */
-  constructor(path: string) {
+  constructor(path: string, gibibytes = 4) {
     const image = `${path}.ext4`;
     // Otherwise the kernel would initialize the file system during the measurement.
     const eager = 'lazy_itable_init=0,lazy_journal_init=0';
-    sh('mkfs.ext4', '-q', '-b', '4096', '-E', eager, image, '4G');
+    sh('mkfs.ext4', '-q', '-b', '4096', '-E', eager, image, `${gibibytes}G`);
     mkdirSync(path);
     sh('mount', '-o', 'loop', image, path);
     this.#path = path;
