@@ -206,6 +206,52 @@ test.each([false, true])(
   },
 );
 
+describe('Endpoints that the home of a node has written last', () => {
+  const path = 'services/endpoints/shop/web';
+  const targetRef = { kind: 'Pod', namespace: 'shop', name: 'web-1', uid: 'pod' };
+  const subsetsWith = (list) => [
+    { [list]: [{ ip: '10.0.0.1', nodeName: 'b1', targetRef }], ports: [{ port: 80 }] },
+  ];
+  const endpoints = (list) => object('v1', 'Endpoints', 'web', uid(1), { subsets: subsetsWith(list) });
+  const node = (status) =>
+    object('v1', 'Node', 'b1', 'n', { status: { conditions: [{ type: 'Ready', status }] } });
+  const selector = { app: 'web' };
+  const [ready, notReady] = [subsetsWith('addresses'), subsetsWith('notReadyAddresses')];
+
+  test.each([
+    ['show its pod as not ready if the node has died since', 41_000, unready(pod()), { selector }, notReady],
+    ['lose its pod if that is evicted', 41_000, evicted(pod()), { selector }, []],
+    ['lose its pod if that is deleted by force', 1, null, { selector }, []],
+    ['stay if the node lives', 1, evicted(pod()), { selector }, ready],
+    [
+      'stay if they include unready pods',
+      41_000,
+      unready(pod()),
+      { selector, publishNotReadyAddresses: true },
+      ready,
+    ],
+    ['stay if no controller writes them', 41_000, unready(pod()), {}, ready],
+  ])('%s', async (_, silentMs, podAtA, spec, expected) => {
+    const sites = await cutSites({
+      'services/specs/shop/web': object('v1', 'Service', 'web', uid(3), { spec }),
+      'minions/b1': node('True'),
+      [POD]: pod(),
+      [path]: endpoints('addresses'),
+    });
+    await setAll(sites, A, {
+      'minions/b1': node('Unknown'),
+      [POD]: podAtA,
+      [path]: endpoints('notReadyAddresses'),
+    });
+    // The later write is the one with the higher Lamport time.
+    for (let i = 0; i < 10; i++) await sites.renew(B, 'b1');
+    for (const list of ['notReadyAddresses', 'addresses']) await sites.set(B, path, endpoints(list));
+    await sites.clock.run(silentMs);
+    await sites.heal();
+    expect(agreed(sites, path).subsets ?? []).toEqual(expected);
+  });
+});
+
 describe('a pod without a grace period', () => {
   const quick = pod({}, { terminationGracePeriodSeconds: 0 });
   const successor = (nodeName) => ({ ...pod({ uid: 'next' }, { nodeName }), status: { phase: 'Pending' } });
@@ -281,6 +327,30 @@ describe('while the sites reconnect', () => {
     const sites = await reconnecting({ [POD]: old });
     await sites.set(B, 'pods/shop/web-2', waiting);
     expect(sites.object(B, 'pods/shop/web-2')).toEqual(waiting);
+  });
+
+  test.each([
+    ['no second pod on a node', 'b1', 0, {}, false],
+    ['a pod on another node', 'b2', 0, {}, true],
+    ['a second pod for a surge', 'b1', '10%', {}, true],
+    ['a pod in place of one that ends', 'b1', 0, deleted, true],
+  ])('a DaemonSet creates %s', async (_, node, maxSurge, metadata, isCreated) => {
+    const spec = { updateStrategy: { rollingUpdate: { maxSurge } } };
+    const set = object('apps/v1', 'DaemonSet', 'web', uid(4), { spec });
+    const sites = await reconnecting({
+      'daemonsets/shop/web': set,
+      [POD]: pod({ ...ownedBy(set), ...metadata }),
+    });
+    const nodeSelectorTerms = [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }] }];
+    const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } };
+    const next = object('v1', 'Pod', 'web-2', 'new', {
+      metadata: ownedBy(set),
+      spec: { affinity: { nodeAffinity } },
+    });
+    const error = await sites.set(A, 'pods/shop/web-2', next).catch(({ message }) => message);
+    expect([error, sites.object(A, 'pods/shop/web-2')]).toEqual(
+      isCreated ? [undefined, next] : [expect.stringContaining('has a pod on this node'), null],
+    );
   });
 
   test('a needed pod is deleted when its controller has shown that it is not the one who waits', async () => {

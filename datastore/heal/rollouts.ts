@@ -2,9 +2,7 @@
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { nodeAt, number, textAt } from '../merge/tree.ts';
 import { controllerOf, numberAt, shareOf, withField, withFieldOf } from './fields.ts';
-import { workloadOf } from './owners.ts';
 import type { HealRule, Objects, Verdict } from './rule.ts';
-import type { WorkloadPods } from './workload-pods.ts';
 
 export const REPLICA_SETS = 'replicasets/';
 
@@ -41,16 +39,6 @@ export const replicaSetRule: HealRule = {
     return { object: withField(resized, GENERATION, number(String(generation))) };
   },
 };
-
-/**
- * For a client's creation of a pod while sites reconnect. A controller may learn of a ReplicaSet before it learns
- * of its pods. It would remove the surplus afterwards, but might choose the pods that have been running.
- */
-export function verdictOnNewPod(objects: Objects, pods: WorkloadPods, pod: DecodedObject): Verdict {
-  const set = workloadOf(objects, pod)?.object;
-  if (set?.kind !== 'ReplicaSet' || pods.active(set).length < replicasOf(set)) return null;
-  return { refused: 'the ReplicaSet has enough pods' };
-}
 
 /** How many available pods the strategy of a Deployment demands. */
 function demandOf({ tree }: DecodedObject): number {

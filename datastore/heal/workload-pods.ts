@@ -53,6 +53,10 @@ export class WorkloadPods {
     });
   }
 
+  hasActiveOn(workload: DecodedObject, node: string): boolean {
+    return this.active(workload).some((path) => this.#factsOf(path).node === node);
+  }
+
   #candidates(workload: DecodedObject): string[] {
     const name = nameOf(workload).slice(0, NAME_IN_PODS_LENGTH);
     return this.#objects.list(`${PODS}${namespaceOf(workload)}/${name}`);
