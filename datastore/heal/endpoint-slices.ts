@@ -1,7 +1,7 @@
 /** Keeps the endpoints of ready pods (pod-endpoints.ts) in EndpointSlices. */
 import type { DecodedObject } from '../merge/codec/codec.ts';
 import { isTerminating } from '../merge/terminating.ts';
-import { itemsAt, nodeAt, number, textAt } from '../merge/tree.ts';
+import { EMPTY, equal, itemsAt, nodeAt, number, textAt, type TreeNode } from '../merge/tree.ts';
 import type { Absences } from './absences.ts';
 import { isSameObject, namespaceOf, numberAt, withField, withItems } from './fields.ts';
 import { NODES } from './nodes.ts';
@@ -17,18 +17,23 @@ const endpointsOfSlice = (slice: DecodedObject | null): PodEndpoint[] =>
     return { node, isReady: ready?.kind !== 'bool' || ready.value };
   });
 
+const portsOf = ({ tree }: DecodedObject): TreeNode => nodeAt(tree, 'ports') ?? EMPTY;
+
 const serviceOf = (slice: DecodedObject): string =>
   `${namespaceOf(slice)}/${textAt(slice.tree, 'metadata', 'labels', 'kubernetes.io/service-name')}`;
 
 /** Whether one of these pods belongs to the slice's Service, and is ready in no other slice of that IP family. */
 function isLastSlice(objects: Objects, path: string, slice: DecodedObject, pods: Set<string>): boolean {
   const service = serviceOf(slice);
+  const family = textAt(slice.tree, 'addressType');
+  const families = itemsAt(objects.get(`services/specs/${service}`)?.tree, 'spec', 'ipFamilies');
+  if (families.length > 0 && !families.some((one) => textAt(one) === family)) return false;
   const elsewhere = new Set(
     objects
       .list(`${ENDPOINT_SLICES}${namespaceOf(slice)}/`, service.split('/')[1])
       .flatMap((other) => (other === path ? [] : (objects.get(other) ?? [])))
       .filter((other) => serviceOf(other) === service)
-      .filter(({ tree }) => textAt(tree, 'addressType') === textAt(slice.tree, 'addressType'))
+      .filter(({ tree }) => textAt(tree, 'addressType') === family)
       .flatMap(endpointsOfSlice)
       .filter(({ isReady }) => isReady)
       .map(podOf),
@@ -47,6 +52,8 @@ export function verdictOnSlice(objects: Objects, path: string, after: DecodedObj
   const before = objects.get(path);
   const service = before && objects.get(`services/specs/${serviceOf(before)}`);
   if (before === null || service === null || isTerminating(service)) return null;
+  // After a change of ports, the controller deals all pods out anew, one slice after another.
+  if (after !== null && !equal(portsOf(before), portsOf(after))) return null;
   const kept = new Set(endpointsOfSlice(after).map(podOf));
   const dropped = endpointsOfSlice(before)
     .filter((one) => one.isReady && !kept.has(podOf(one)) && hasServingPod(objects, one))

@@ -25,7 +25,7 @@ import {
   selects,
   type PodEndpoint,
 } from './pod-endpoints.ts';
-import { serves } from './pods.ts';
+import { hasPods, serves } from './pods.ts';
 import type { HealRule, Objects } from './rule.ts';
 
 interface PodAddress extends PodEndpoint {
@@ -70,6 +70,8 @@ function followsReadiness(objects: Objects, endpoints: DecodedObject): boolean {
 /** The address itself, unless its pod has ended (null) or is lost with its node. */
 function updatedAddress(objects: Objects, address: PodAddress): PodAddress | null {
   const pod = objects.get(pathOf(address));
+  // Pods may be encrypted, or in another store.
+  if (pod === null && (objects.has(pathOf(address)) || !hasPods(objects))) return address;
   if (pod?.uid !== podOf(address) || isTerminating(pod)) return null;
   if (!address.isReady || serves(pod)) return address;
   // On a node that lives, the pod may become ready again before the controller has seen this change.

@@ -3,11 +3,14 @@ import type { DecodedObject } from '../merge/codec/codec.ts';
 import { isTerminating } from '../merge/terminating.ts';
 import { itemsAt, textAt } from '../merge/tree.ts';
 import { conditionOf } from './fields.ts';
+import type { Objects } from './rule.ts';
 
 export const PODS = 'pods/';
 
 /** The name of a pod begins with at least this much of its workload's. */
 export const NAME_IN_PODS_LENGTH = 50;
+
+export const hasPods = (objects: Objects): boolean => objects.page(PODS, 1)[0]?.startsWith(PODS) === true;
 
 export const nodeOf = ({ tree }: DecodedObject): string => textAt(tree, 'spec', 'nodeName');
 

@@ -219,6 +219,21 @@ describe('Endpoints that the home of a node has written last', () => {
   const [ready, notReady] = [subsetsWith('addresses'), subsetsWith('notReadyAddresses')];
 
   test.each([
+    ['cannot be read', { [POD]: { encrypted: true } }],
+    ['are in another store', {}],
+  ])('stay if pods %s', async (_, pods) => {
+    const service = object('v1', 'Service', 'web', uid(3), { spec: { selector } });
+    const sites = await cutSites({
+      ...pods,
+      'services/specs/shop/web': service,
+      [path]: endpoints('addresses'),
+    });
+    for (const site of [A, B]) await sites.set(site, path, endpoints('addresses'));
+    await sites.heal();
+    expect(agreed(sites, path).subsets).toEqual(ready);
+  });
+
+  test.each([
     ['show its pod as not ready if the node has died since', 41_000, unready(pod()), { selector }, notReady],
     ['lose its pod if that is evicted', 41_000, evicted(pod()), { selector }, []],
     ['lose its pod if that is deleted by force', 1, null, { selector }, []],
@@ -235,6 +250,7 @@ describe('Endpoints that the home of a node has written last', () => {
     const sites = await cutSites({
       'services/specs/shop/web': object('v1', 'Service', 'web', uid(3), { spec }),
       'minions/b1': node('True'),
+      'pods/shop/other': waiting,
       [POD]: pod(),
       [path]: endpoints('addresses'),
     });
@@ -422,6 +438,13 @@ describe('while the sites reconnect', () => {
       expect(sites.object(B, SLICE)).toEqual(without(slice));
     });
 
+    test('may first give the slice to other pods with other ports', async () => {
+      const sites = await reconnecting(objects);
+      await sites.set(B, SLICE, { ...slice, endpoints: [], ports: [{ port: 81 }] });
+      await write(sites);
+      expect(sites.object(B, SLICE)).toEqual(without(slice));
+    });
+
     test('is refused if the other slice is of the other IP family', async () => {
       const sites = await reconnecting({ ...objects, [`${SLICE}2`]: { ...slice, addressType: 'IPv6' } });
       await expect(write(sites)).rejects.toThrow('no other EndpointSlice lists a ready pod');
@@ -435,6 +458,10 @@ describe('while the sites reconnect', () => {
       ['the pod has other labels', { [POD]: pod() }],
       ['the node is gone', { 'minions/b1': null }],
       ['the Service is terminating', { [SERVICE]: ending(service) }],
+      [
+        'the Service has given up that IP family',
+        { [SERVICE]: { ...service, spec: { ...service.spec, ipFamilies: ['IPv6'] } } },
+      ],
       ['the Service is gone', { [SERVICE]: null }],
     ])('may do so if %s', async (_, changes) => {
       const sites = await reconnecting(objects);

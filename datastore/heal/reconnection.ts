@@ -15,7 +15,7 @@ import { verdictOnJobPod } from './jobs.ts';
 import type { Namesakes } from './namesakes.ts';
 import { verdictOnNewPod } from './pod-creations.ts';
 import { PodDeletions } from './pod-deletions.ts';
-import { beginsDeletion, PODS } from './pods.ts';
+import { beginsDeletion, hasPods, PODS } from './pods.ts';
 import { REPLICA_SETS, verdictOnScaleDown } from './rollouts.ts';
 import type { Objects, Verdict, WriteLater } from './rule.ts';
 import type { EndangeredVolumes } from './volumes.ts';
@@ -56,7 +56,7 @@ export class Reconnection {
   get waitsFor(): string[] {
     const { absences, leader, objects, isCorrecting } = this.#parts;
     // A store without pods has no controllers to wait for.
-    if (objects.page(PODS, 1)[0]?.startsWith(PODS) !== true) return [];
+    if (!hasPods(objects)) return [];
     const isSettling = absences.isSettling || this.#deletions.hasWaiting();
     return [
       ...(isSettling && isCorrecting() ? ['its corrections to be written'] : []),
