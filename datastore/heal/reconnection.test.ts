@@ -445,6 +445,13 @@ describe('while the sites reconnect', () => {
       expect(sites.object(B, SLICE)).toEqual(without(slice));
     });
 
+    test('is not judged once the apiserver encrypts slices', async () => {
+      const sites = await reconnecting(objects);
+      await sites.set(B, SLICE, { encrypted: true });
+      await write(sites);
+      expect(sites.object(B, SLICE)).toEqual(without(slice));
+    });
+
     test('is refused if the other slice is of the other IP family', async () => {
       const sites = await reconnecting({ ...objects, [`${SLICE}2`]: { ...slice, addressType: 'IPv6' } });
       await expect(write(sites)).rejects.toThrow('no other EndpointSlice lists a ready pod');

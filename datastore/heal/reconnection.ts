@@ -26,7 +26,7 @@ import { WorkloadPods } from './workload-pods.ts';
  * kube-apiserver, where it ends if its author does, and is evaluated anew each time.
  */
 const REPEATED_BY_CLIENT = 'there is no connection available';
-const JUDGED = /^(pods|jobs|replicasets|daemonsets|controllers)\//;
+const JUDGED = /^(pods|jobs|replicasets|daemonsets|controllers|endpointslices)\//;
 
 export interface ReconnectionParts {
   readonly clock: Clock;
@@ -99,13 +99,14 @@ export class Reconnection {
       later(path, () => namesakes.handOver(path));
       return 'wait';
     }
-    if (isActive && path.startsWith(ENDPOINT_SLICES))
-      return verdictOnSlice(objects, path, value && decode(value));
+    if (isActive && value === null && path.startsWith(ENDPOINT_SLICES))
+      return verdictOnSlice(objects, path, null);
     // Deleting the surplus of a large ReplicaSet can take longer than the reconnection.
     const mayHaveSurplus = absences.partitionSinceMs !== null && path.startsWith(REPLICA_SETS);
     if (value === null || !(mayHaveSurplus || (isActive && JUDGED.test(path)))) return null;
     const [before, after] = [objects.get(path), decode(value)];
     if (after === null) return null;
+    if (path.startsWith(ENDPOINT_SLICES)) return verdictOnSlice(objects, path, after);
     if (leader.holdsBack(before, after)) return 'wait';
     if (!path.startsWith(PODS)) {
       this.#deletions.workloadWritten(path, after);
